@@ -8,18 +8,18 @@ import org.junit.jupiter.api.Test;
 
 class ChunkWriterTest {
     /** A number of responses that exceeds the per-client quota. */
-    private static final int MANY = 64;
+    private static final int UNFETCHED_RESPONSES = 64;
 
-    private static Thread begin(ChunkWriter pieces) {
-        return Thread.startVirtualThread(() -> pieces.write("client", out -> out.write(7)));
+    private static Thread startWriter(ChunkWriter writer) {
+        return Thread.startVirtualThread(() -> writer.write("client", out -> out.write(7)));
     }
 
     /** An agent may receive the headers of a large response and never fetch the body. */
     @Test
-    void answersThatNobodyFetchesLeaveTheirPlaceToOthers() throws Exception {
+    void unfetchedResponsesDoNotConsumeQuota() throws Exception {
         List<Thread> unread = new ArrayList<>();
-        for (int n = 0; n < MANY; n++) {
-            unread.add(begin(new ChunkWriter()));
+        for (int n = 0; n < UNFETCHED_RESPONSES; n++) {
+            unread.add(startWriter(new ChunkWriter()));
         }
         try {
             for (Thread each : unread) {
@@ -28,13 +28,13 @@ class ChunkWriterTest {
                 }
             }
             var fetched = new ChunkWriter();
-            begin(fetched);
-            ChunkWriter.Piece piece = fetched.read();
-            while (piece.bytes().length == 0) {
-                assertThat(piece.last()).isFalse();
-                piece = fetched.read();
+            startWriter(fetched);
+            ChunkWriter.Piece chunk = fetched.read();
+            while (chunk.bytes().length == 0) {
+                assertThat(chunk.last()).isFalse();
+                chunk = fetched.read();
             }
-            assertThat(piece.bytes()).containsExactly(7);
+            assertThat(chunk.bytes()).containsExactly(7);
             assertThat(fetched.read().last()).isTrue();
         } finally {
             unread.forEach(Thread::interrupt);

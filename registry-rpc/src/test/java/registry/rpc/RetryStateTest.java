@@ -21,29 +21,29 @@ import registry.api.ApiException.Kind;
  * has a request ID.
  */
 class RetryStateTest {
-    private static final int HOLD_MILLIS = 7_000;
+    private static final int LEADER_WAIT_MILLIS = 7_000;
 
-    private static RetryState write(boolean numbered, int holdMillis) {
+    private static RetryState write(boolean hasRequestId, int leaderWaitMillis) {
         return new RetryState(
-                numbered ? new RequestId("client", 1, 1) : null,
-                holdMillis,
+                hasRequestId ? new RequestId("client", 1, 1) : null,
+                leaderWaitMillis,
                 1_000,
                 Duration.ZERO,
                 0);
     }
 
-    private static @Nullable Kind told(RetryState write, Kind failure, long atMillis) {
+    private static @Nullable Kind fail(RetryState write, Kind failure, long atMillis) {
         long now = TimeUnit.MILLISECONDS.toNanos(atMillis);
-        ApiException end = write.failed(new ApiException(failure, failure.name()), now, now);
-        return end == null ? null : end.kind();
+        ApiException error = write.failed(new ApiException(failure, failure.name()), now, now);
+        return error == null ? null : error.kind();
     }
 
     @Test
     void attemptAfterUnknownOutcomeIsMarkedAsRetry() {
-        RetryState write = write(true, HOLD_MILLIS);
-        told(write, Kind.NO_LEADER, 10);
+        RetryState write = write(true, LEADER_WAIT_MILLIS);
+        fail(write, Kind.NO_LEADER, 10);
         assertThat(write.id().isRetry()).isFalse();
-        told(write, Kind.UNKNOWN, 20);
+        fail(write, Kind.UNKNOWN, 20);
         assertThat(write.id().isRetry()).isTrue();
     }
 
@@ -67,33 +67,34 @@ class RetryStateTest {
         "true,  UNKNOWN RESULT_LOST, RESULT_LOST",
         "false, NO_LEADER UNKNOWN,  UNKNOWN",
     })
-    void aFailureIsToldOrTheWriteIsSentAgain(boolean numbered, String failures, Kind expected) {
-        RetryState write = write(numbered, HOLD_MILLIS);
-        Kind told = null;
-        long at = 0;
+    void retriesOrReportsDependingOnErrorKind(
+            boolean hasRequestId, String failures, Kind expected) {
+        RetryState write = write(hasRequestId, LEADER_WAIT_MILLIS);
+        Kind reported = null;
+        long elapsedMillis = 0;
         for (String failure : failures.split(" ")) {
-            assertThat(told).as("after %s", Arrays.asList(failures)).isNull();
-            at += 10;
-            told = told(write, Kind.valueOf(failure), at);
+            assertThat(reported).as("after %s", Arrays.asList(failures)).isNull();
+            elapsedMillis += 10;
+            reported = fail(write, Kind.valueOf(failure), elapsedMillis);
         }
-        assertThat(told).isEqualTo(expected);
+        assertThat(reported).isEqualTo(expected);
     }
 
     @Test
-    void aLeaderIsWaitedForUntilTheTimeIsUp() {
-        RetryState write = write(true, HOLD_MILLIS);
-        assertThat(told(write, NO_LEADER, HOLD_MILLIS - 1)).isNull();
-        assertThat(told(write, NO_LEADER, HOLD_MILLIS)).isEqualTo(NO_LEADER);
+    void retriesWithoutLeaderUntilDeadline() {
+        RetryState write = write(true, LEADER_WAIT_MILLIS);
+        assertThat(fail(write, NO_LEADER, LEADER_WAIT_MILLIS - 1)).isNull();
+        assertThat(fail(write, NO_LEADER, LEADER_WAIT_MILLIS)).isEqualTo(NO_LEADER);
     }
 
     @Test
-    void aDoubtBeginsTheTimeAnewAndOutlivesLaterRefusals() {
-        RetryState write = write(true, HOLD_MILLIS);
-        assertThat(told(write, UNKNOWN, 6_000)).isNull();
-        assertThat(told(write, UNKNOWN, 9_000)).isNull();
-        assertThat(told(write, OVERLOADED, 12_999)).isNull();
-        assertThat(told(write, NO_LEADER, 13_000)).isEqualTo(UNKNOWN);
-        assertThat(told(write, REFUSED, 13_000)).isEqualTo(REFUSED);
+    void unknownOutcomeResetsDeadlineAndIsReportedUnlessRejected() {
+        RetryState write = write(true, LEADER_WAIT_MILLIS);
+        assertThat(fail(write, UNKNOWN, 6_000)).isNull();
+        assertThat(fail(write, UNKNOWN, 9_000)).isNull();
+        assertThat(fail(write, OVERLOADED, 12_999)).isNull();
+        assertThat(fail(write, NO_LEADER, 13_000)).isEqualTo(UNKNOWN);
+        assertThat(fail(write, REFUSED, 13_000)).isEqualTo(REFUSED);
     }
 
     /**
@@ -101,29 +102,29 @@ class RetryStateTest {
      * outcome without a retry.
      */
     @Test
-    void aDoubtIsFollowedForTwoSecondsAtLeast() {
+    void retriesUnknownOutcomeForAtLeastTwoSeconds() {
         RetryState write = write(true, 0);
-        assertThat(told(write, UNKNOWN, 100)).isNull();
-        assertThat(told(write, NO_LEADER, 2_099)).isNull();
-        assertThat(told(write, NO_LEADER, 2_100)).isEqualTo(UNKNOWN);
+        assertThat(fail(write, UNKNOWN, 100)).isNull();
+        assertThat(fail(write, NO_LEADER, 2_099)).isNull();
+        assertThat(fail(write, NO_LEADER, 2_100)).isEqualTo(UNKNOWN);
     }
 
     /** Simulates a blocking query that fails after waiting on a server for a minute. */
     @Test
-    void theTimeWithoutALeaderBeginsWhenAServerLosesTheRead() {
-        var read = new RetryState(null, HOLD_MILLIS, 1_000, Duration.ofMinutes(5), 0);
-        var lost = ApiException.noLeader();
+    void slowFailureResetsDeadlineUntilCutoff() {
+        var read = new RetryState(null, LEADER_WAIT_MILLIS, 1_000, Duration.ofMinutes(5), 0);
+        var noLeader = ApiException.noLeader();
         long minute = TimeUnit.MINUTES.toNanos(1);
-        assertThat(read.failed(lost, 0, minute)).isNull();
-        assertThat(read.failed(lost, minute, minute + 1)).isNull();
-        assertThat(read.failed(lost, 2 * minute, 2 * minute)).isEqualTo(lost);
+        assertThat(read.failed(noLeader, 0, minute)).isNull();
+        assertThat(read.failed(noLeader, minute, minute + 1)).isNull();
+        assertThat(read.failed(noLeader, 2 * minute, 2 * minute)).isEqualTo(noLeader);
         // After the cutoff, slow failures no longer reset the deadline.
-        assertThat(read.failed(lost, 0, 10 * minute)).isEqualTo(lost);
+        assertThat(read.failed(noLeader, 0, 10 * minute)).isEqualTo(noLeader);
     }
 
     @Test
-    void aServerWaitsNoLongerThanTheCaller() {
-        RetryState write = write(true, HOLD_MILLIS);
+    void serverLeaderWaitIsLimitedByDeadline() {
+        RetryState write = write(true, LEADER_WAIT_MILLIS);
         assertThat(write.patienceMillis(0)).isEqualTo(1_000);
         assertThat(write.patienceMillis(TimeUnit.MILLISECONDS.toNanos(6_500))).isEqualTo(500);
         assertThat(write.patienceMillis(TimeUnit.MILLISECONDS.toNanos(8_000))).isZero();

@@ -22,10 +22,10 @@ class RetryingServerClientTest {
     private final List<@Nullable RequestId> sent = new CopyOnWriteArrayList<>();
     private final Server first = new Server("first");
     private final Server second = new Server("second");
-    private boolean severalCanApply = true;
+    private boolean requestIdsRequired = true;
 
     @AutoClose
-    private final RetryingServerClient router =
+    private final RetryingServerClient client =
             new RetryingServerClient() {
                 @Override
                 protected RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
@@ -33,7 +33,7 @@ class RetryingServerClientTest {
                 }
 
                 @Override
-                protected long checkServers(boolean quiet) {
+                protected long checkServers(boolean idle) {
                     throw new UnsupportedOperationException();
                 }
 
@@ -49,7 +49,7 @@ class RetryingServerClientTest {
 
                 @Override
                 protected boolean needsWriteIds() {
-                    return severalCanApply;
+                    return requestIdsRequired;
                 }
             };
 
@@ -62,9 +62,9 @@ class RetryingServerClientTest {
         }
 
         @Override
-        public ApiResponse ask(ServerRequest request, RetryState attempts) {
+        public ApiResponse ask(ServerRequest request, RetryState retryState) {
             if (request.isWrite()) {
-                sent.add(attempts.id());
+                sent.add(retryState.id());
             }
             if (!failures.isEmpty()) {
                 throw new ApiException(failures.removeFirst(), name);
@@ -74,33 +74,33 @@ class RetryingServerClientTest {
     }
 
     @Test
-    void aWriteInDoubtIsSentToAnotherServerUnderTheSameId() {
+    void retriesUnknownOutcomeOnAnotherServerWithSameId() {
         first.failures.add(Kind.UNKNOWN);
-        assertThat(router.write(WRITE, "x").body()).isEqualTo(Json.write("second"));
+        assertThat(client.write(WRITE, "x").body()).isEqualTo(Json.write("second"));
         assertThat(sent).hasSize(2).doesNotContainNull();
         assertThat(sent.get(1)).isEqualTo(sent.get(0).asRetry());
-        router.write(WRITE, "y");
+        client.write(WRITE, "y");
         assertThat(Objects.requireNonNull(sent.get(2)).number())
                 .isGreaterThan(Objects.requireNonNull(sent.get(1)).number());
     }
 
     @Test
-    void aWriteWithoutAnIdIsSentOnceWhenItMayHaveBeenApplied() {
-        severalCanApply = false;
+    void doesNotRetryUnknownOutcomeWithoutRequestId() {
+        requestIdsRequired = false;
         first.failures.addAll(List.of(Kind.NO_LEADER, Kind.UNKNOWN));
         second.failures.add(Kind.UNKNOWN);
-        assertThatThrownBy(() -> router.write(WRITE, "x")).hasMessage("second");
+        assertThatThrownBy(() -> client.write(WRITE, "x")).hasMessage("second");
         assertThat(sent).hasSize(2).containsOnlyNulls();
     }
 
     @Test
-    void aReadIsAskedElsewhereWhenTheServerHasNoLeader() throws InterruptedException {
+    void retriesReadOnAnotherServerWhenNoLeader() throws InterruptedException {
         first.failures.add(Kind.NO_LEADER);
         ServerRequest read =
                 ServerRequest.of(new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY), "x");
-        assertThat(router.call(read)).isEqualTo(REPLY);
+        assertThat(client.call(read)).isEqualTo(REPLY);
         first.failures.add(Kind.REFUSED);
-        assertThatThrownBy(() -> router.call(read)).hasMessage("first");
-        assertThat(router.pendingCalls()).isZero();
+        assertThatThrownBy(() -> client.call(read)).hasMessage("first");
+        assertThat(client.pendingCalls()).isZero();
     }
 }

@@ -28,7 +28,7 @@ class RpcCodecTest {
                     ByteArrays.NONE);
 
     @Test
-    void whatIsReadIsWhatWasWritten() throws RpcCodec.MalformedFrameException {
+    void requestRoundTrips() throws RpcCodec.MalformedFrameException {
         var read = new RpcCodec.RpcRequest(true, 5, 6, null, READ);
         assertThat(RpcCodec.RpcRequest.of(read.bytes(), NO_ROUTES))
                 .usingRecursiveComparison()
@@ -42,20 +42,20 @@ class RpcCodecTest {
     }
 
     @Test
-    void anAnswerKeepsItsLines() throws RpcCodec.MalformedFrameException {
-        ApiResponse answer = ApiResponse.text(409, "no").with("X-A", "1");
-        var reply = answer.with(new ApiResponse.QueryMeta(true, 9, true, 42));
+    void responseRoundTripsWithHeaders() throws RpcCodec.MalformedFrameException {
+        ApiResponse response = ApiResponse.text(409, "no").with("X-A", "1");
+        var reply = response.with(new ApiResponse.QueryMeta(true, 9, true, 42));
         assertThat(RpcCodec.answer(RpcCodec.answer(reply), out -> {}))
                 .usingRecursiveComparison()
                 .isEqualTo(reply);
     }
 
     @Test
-    void aFrameThatIsCutIsRefused() {
-        byte[] whole = new RpcCodec.RpcRequest(false, 1, 2, null, READ).bytes();
-        for (int length = 0; length < whole.length; length++) {
-            byte[] cut = Arrays.copyOf(whole, length);
-            assertThatThrownBy(() -> RpcCodec.RpcRequest.of(cut, NO_ROUTES))
+    void rejectsTruncatedFrame() {
+        byte[] frame = new RpcCodec.RpcRequest(false, 1, 2, null, READ).bytes();
+        for (int length = 0; length < frame.length; length++) {
+            byte[] truncated = Arrays.copyOf(frame, length);
+            assertThatThrownBy(() -> RpcCodec.RpcRequest.of(truncated, NO_ROUTES))
                     .isInstanceOf(RpcCodec.MalformedFrameException.class);
         }
     }

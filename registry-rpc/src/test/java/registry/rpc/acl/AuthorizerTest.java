@@ -7,13 +7,13 @@ import org.junit.jupiter.api.Test;
 
 final class AuthorizerTest {
     @Test
-    void rightsReadAsInConsulsErrors() {
+    void formatsPermissionsLikeConsul() {
         assertThat(Permission.write(Resource.KEY, "app/x")).hasToString("'key:write' on \"app/x\"");
         assertThat(Permission.read(Resource.OPERATOR, "")).hasToString("'operator:read'");
     }
 
     @Test
-    void everythingIsAllowedWhileAccessControlIsOff() {
+    void allowsEverythingWhenAclsAreDisabled() {
         assertThatCode(() -> Authorizer.ALLOW_ALL.require(Permission.write(Resource.ACL, "")))
                 .doesNotThrowAnyException();
     }

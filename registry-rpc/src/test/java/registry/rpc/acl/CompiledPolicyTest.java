@@ -46,7 +46,7 @@ final class CompiledPolicyTest {
         "OPERATOR, WRITE, '', false",
         "KEYRING, READ, '', false",
     })
-    void exactRuleThenLongestPrefixThenDefault(
+    void prefersExactMatchThenLongestPrefixThenDefault(
             Resource resource, AccessLevel access, String name, boolean allowed) {
         CompiledPolicy rules = CompiledPolicy.of(Rule.parse(POLICY), false);
 
@@ -55,14 +55,14 @@ final class CompiledPolicyTest {
 
     @ParameterizedTest
     @CsvSource({"app/, false", "app/s, false", "app/t, true", "'', false", "b, false"})
-    void rightOnWholePrefixNeedsNoLesserRuleBelow(String prefix, boolean allowed) {
+    void deniesPrefixPermissionWhenNestedRuleIsWeaker(String prefix, boolean allowed) {
         CompiledPolicy rules = CompiledPolicy.of(Rule.parse(POLICY), false);
 
         assertThat(rules.allowBelow(Permission.write(Resource.KEY, prefix))).isEqualTo(allowed);
     }
 
     @Test
-    void whatNoRuleIsAboutFollowsTheDefaultExceptTokens() {
+    void defaultAllowDoesNotCoverAclResource() {
         CompiledPolicy open = CompiledPolicy.of(List.of(), true);
 
         assertThat(open.allow(Permission.write(Resource.KEY, "x"))).isTrue();
@@ -71,7 +71,7 @@ final class CompiledPolicyTest {
     }
 
     @Test
-    void ofTwoPoliciesAboutOneNameDenyWinsThenTheLargerAccess() {
+    void mergePrefersDenyThenHighestAccess() {
         String[] order = {"deny", "write", "list", "read"};
         for (int strong = 0; strong < order.length; strong++) {
             for (int weak = strong; weak < order.length; weak++) {
@@ -100,7 +100,7 @@ final class CompiledPolicyTest {
                 "key \"a\" { policy = \"read\" } key \"b\" { policy = \"write\" } acl = \"read\"",
                 "key a { policy = \"read\" }, key = { b = { policy = \"write\" } }, acl = \"read\"",
             })
-    void hclAndJsonOfTheSameMeaning(String text) {
+    void parsesEquivalentHclAndJson(String text) {
         assertThat(Rule.parse(text))
                 .containsExactlyInAnyOrder(
                         new Rule(Resource.KEY, false, "a", AccessLevel.READ),
@@ -124,14 +124,14 @@ final class CompiledPolicyTest {
                 "acl_prefix \"x\" { policy = \"read\" } | Failed to parse ACL rules: unknown name \"acl_prefix\"",
                 "key \"x\" { policy = \"read\" sentinel { } } | Failed to parse ACL rules: unknown name \"sentinel\"",
             })
-    void errorsNameTheValueAndThePlace(String text, String error) {
+    void parseErrorsIncludeValueAndPosition(String text, String error) {
         assertThatThrownBy(() -> Rule.parse(text))
                 .isInstanceOf(ApiException.class)
                 .hasMessageStartingWith(error);
     }
 
     @Test
-    void warningAllowsEverythingAndNamesTheRuleThatIsMissing() {
+    void warnModeAllowsAccessAndRecordsMissingRule() {
         var policies = List.of("key \"a\" { policy = \"read\" }");
         CompiledPolicy rules =
                 new ResolvedToken("warned", policies, DefaultPolicy.WARN, "").rules();
@@ -141,7 +141,7 @@ final class CompiledPolicyTest {
         assertThat(rules.allowBelow(Permission.write(Resource.KEY, "b/"))).isTrue();
 
         assertThat(AclDenials.all())
-                .filteredOn(refusal -> refusal.accessorId().equals("warned"))
+                .filteredOn(denial -> denial.accessorId().equals("warned"))
                 .extracting(AclDenials.Refusal::rule)
                 .containsExactlyInAnyOrder(
                         "key \"a\" { policy = \"write\" }",
@@ -151,7 +151,7 @@ final class CompiledPolicyTest {
     }
 
     @Test
-    void ruleReadsAsWritten() {
+    void ruleRoundTripsThroughToString() {
         var rules =
                 List.of(
                         new Rule(Resource.KEY, true, "a\"b\\", AccessLevel.LIST),
@@ -163,7 +163,7 @@ final class CompiledPolicyTest {
     }
 
     @Test
-    void randomRulesDecideAsTheNaiveModel() {
+    void randomRulesMatchReferenceModel() {
         var random = new Random(7);
         for (int round = 0; round < 5_000; round++) {
             var rules = new ArrayList<Rule>();
@@ -173,19 +173,19 @@ final class CompiledPolicyTest {
             }
             boolean allowed = random.nextBoolean();
             CompiledPolicy compiled = CompiledPolicy.of(rules, allowed);
-            AccessLevel wanted = AccessLevel.values()[1 + random.nextInt(3)];
+            AccessLevel required = AccessLevel.values()[1 + random.nextInt(3)];
             String name = name(random);
 
-            assertThat(compiled.allow(new Permission(Resource.KEY, wanted, name)))
-                    .as("%s %s of %s, default %s", wanted, name, rules, allowed)
-                    .isEqualTo(naive(rules, name, allowed).compareTo(wanted) >= 0);
+            assertThat(compiled.allow(new Permission(Resource.KEY, required, name)))
+                    .as("%s %s of %s, default %s", required, name, rules, allowed)
+                    .isEqualTo(naive(rules, name, allowed).compareTo(required) >= 0);
             // Rule names have at most 3 letters and never contain "c", so names of up to 4 letters
             // cover every case.
             boolean everywhere =
                     names(name, 4)
-                            .allMatch(each -> naive(rules, each, allowed).compareTo(wanted) >= 0);
-            assertThat(compiled.allowBelow(new Permission(Resource.KEY, wanted, name)))
-                    .as("%s below %s of %s, default %s", wanted, name, rules, allowed)
+                            .allMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
+            assertThat(compiled.allowBelow(new Permission(Resource.KEY, required, name)))
+                    .as("%s below %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(everywhere);
         }
     }

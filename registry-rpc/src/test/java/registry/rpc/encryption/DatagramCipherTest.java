@@ -12,9 +12,9 @@ import org.junit.jupiter.api.Test;
 class DatagramCipherTest {
     private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
-    private static final byte[] BEAT = {'R', 'G', 'F', '1', 0, 1, 2, 3};
+    private static final byte[] HEARTBEAT = {'R', 'G', 'F', '1', 0, 1, 2, 3};
 
-    private static Keyring ring(String... keys) throws IOException {
+    private static Keyring keyring(String... keys) throws IOException {
         Keyring ring =
                 Keyring.of(new Keyring.Config(keys[0], true, true, false, true, List.of()), null);
         for (String key : keys) {
@@ -24,26 +24,27 @@ class DatagramCipherTest {
     }
 
     @Test
-    void whatIsSealedOpensOnceAtEachReceiver() throws IOException {
-        byte[] sealed = new DatagramCipher(ring(ONE)).seal(BEAT);
-        assertThat(sealed).hasSize(BEAT.length + DatagramCipher.OVERHEAD);
-        assertThat(new String(sealed, ISO_8859_1)).doesNotContain(new String(BEAT, ISO_8859_1));
+    void eachReceiverAcceptsDatagramOnce() throws IOException {
+        byte[] sealed = new DatagramCipher(keyring(ONE)).seal(HEARTBEAT);
+        assertThat(sealed).hasSize(HEARTBEAT.length + DatagramCipher.OVERHEAD);
+        assertThat(new String(sealed, ISO_8859_1))
+                .doesNotContain(new String(HEARTBEAT, ISO_8859_1));
         for (int i = 0; i < 2; i++) {
-            var receiver = new DatagramCipher(ring(ONE));
-            assertThat(receiver.open(sealed, sealed.length)).isEqualTo(BEAT);
+            var receiver = new DatagramCipher(keyring(ONE));
+            assertThat(receiver.open(sealed, sealed.length)).isEqualTo(HEARTBEAT);
             assertThat(receiver.open(sealed, sealed.length)).as("replayed datagram").isNull();
         }
     }
 
     /** Otherwise an attacker could keep a dead member alive by replaying its old heartbeats. */
     @Test
-    void anOldDatagramIsNotTakenAfterNewerOnesThoughItWasNeverSeen() throws IOException {
-        var sender = new DatagramCipher(ring(ONE));
-        var receiver = new DatagramCipher(ring(ONE));
-        byte[] heldBack = sender.seal(BEAT);
+    void rejectsDatagramOutsideReplayWindow() throws IOException {
+        var sender = new DatagramCipher(keyring(ONE));
+        var receiver = new DatagramCipher(keyring(ONE));
+        byte[] heldBack = sender.seal(HEARTBEAT);
         List<byte[]> later = new ArrayList<>();
         for (int i = 0; i < 64; i++) {
-            later.add(sender.seal(BEAT));
+            later.add(sender.seal(HEARTBEAT));
         }
         byte[] overtaken = later.get(62);
         for (byte[] one : later) {
@@ -60,9 +61,9 @@ class DatagramCipherTest {
     }
 
     @Test
-    void everyBitCounts() throws IOException {
-        var receiver = new DatagramCipher(ring(ONE));
-        byte[] sealed = new DatagramCipher(ring(ONE)).seal(BEAT);
+    void rejectsModifiedOrTruncatedDatagram() throws IOException {
+        var receiver = new DatagramCipher(keyring(ONE));
+        byte[] sealed = new DatagramCipher(keyring(ONE)).seal(HEARTBEAT);
         for (int bit = 0; bit < sealed.length * 8; bit++) {
             byte[] forged = sealed.clone();
             forged[bit / 8] ^= (byte) (1 << bit % 8);
@@ -71,17 +72,17 @@ class DatagramCipherTest {
         for (int length = 0; length < sealed.length; length++) {
             assertThat(receiver.open(sealed, length)).as("truncated to %d bytes", length).isNull();
         }
-        assertThat(receiver.open(sealed, sealed.length)).isEqualTo(BEAT);
+        assertThat(receiver.open(sealed, sealed.length)).isEqualTo(HEARTBEAT);
     }
 
     @Test
-    void plainAndForeignAndRandomOnesAreNothing() throws IOException {
-        var receiver = new DatagramCipher(ring(ONE));
-        assertThat(receiver.open(BEAT, BEAT.length)).isNull();
-        byte[] foreign = new DatagramCipher(ring(TWO)).seal(BEAT);
+    void rejectsPlaintextUnknownKeyReflectedAndRandomDatagrams() throws IOException {
+        var receiver = new DatagramCipher(keyring(ONE));
+        assertThat(receiver.open(HEARTBEAT, HEARTBEAT.length)).isNull();
+        byte[] foreign = new DatagramCipher(keyring(TWO)).seal(HEARTBEAT);
         assertThat(receiver.open(foreign, foreign.length)).isNull();
-        byte[] own = receiver.seal(BEAT);
-        assertThat(receiver.open(own, own.length)).as("reflected").isNull();
+        byte[] reflected = receiver.seal(HEARTBEAT);
+        assertThat(receiver.open(reflected, reflected.length)).as("reflected").isNull();
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         for (int i = 0; i < 1_000; i++) {
@@ -92,30 +93,30 @@ class DatagramCipherTest {
     }
 
     @Test
-    void anInstalledKeyOpensAndARemovedOneDoesNot() throws IOException {
-        Keyring old = ring(ONE);
-        Keyring both = ring(ONE, TWO);
+    void decryptsOnlyWithInstalledKeys() throws IOException {
+        Keyring old = keyring(ONE);
+        Keyring both = keyring(ONE, TWO);
         var sender = new DatagramCipher(both);
         var receiver = new DatagramCipher(old);
         both.use(TWO);
-        byte[] early = sender.seal(BEAT);
+        byte[] early = sender.seal(HEARTBEAT);
         assertThat(receiver.open(early, early.length)).isNull();
         old.install(TWO);
-        assertThat(receiver.open(early, early.length)).isEqualTo(BEAT);
+        assertThat(receiver.open(early, early.length)).isEqualTo(HEARTBEAT);
         old.use(TWO);
         old.remove(ONE);
-        byte[] late = new DatagramCipher(ring(ONE)).seal(BEAT);
+        byte[] late = new DatagramCipher(keyring(ONE)).seal(HEARTBEAT);
         assertThat(receiver.open(late, late.length)).isNull();
     }
 
     @Test
-    void whileTheRingIsIntroducedBothArePossible() throws IOException {
+    void acceptsPlaintextAndCiphertextWhenVerificationIsOff() throws IOException {
         Keyring lenient =
                 Keyring.of(new Keyring.Config(ONE, false, false, false, true, List.of()), null);
         var member = new DatagramCipher(lenient);
-        assertThat(member.seal(BEAT)).isEqualTo(BEAT);
-        assertThat(member.open(BEAT, BEAT.length)).isEqualTo(BEAT);
-        byte[] sealed = new DatagramCipher(ring(ONE)).seal(BEAT);
-        assertThat(member.open(sealed, sealed.length)).isEqualTo(BEAT);
+        assertThat(member.seal(HEARTBEAT)).isEqualTo(HEARTBEAT);
+        assertThat(member.open(HEARTBEAT, HEARTBEAT.length)).isEqualTo(HEARTBEAT);
+        byte[] sealed = new DatagramCipher(keyring(ONE)).seal(HEARTBEAT);
+        assertThat(member.open(sealed, sealed.length)).isEqualTo(HEARTBEAT);
     }
 }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class EncryptedInputTest {
     @Test
-    void aForgedByteEndsTheConnection() throws Exception {
+    void rejectsModifiedOrReorderedFrames() throws Exception {
         var out = new ByteArrayOutputStream();
         var key = GossipKey.of("i0P+gFTkLPg0h53eNYjydg==").derive("test", new byte[0]);
         try (var sealed = new EncryptedOutput(out, key)) {

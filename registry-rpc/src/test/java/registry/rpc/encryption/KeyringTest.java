@@ -16,7 +16,7 @@ class KeyringTest {
     private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private Keyring open(String configured) throws IOException {
         return Keyring.of(
@@ -24,17 +24,17 @@ class KeyringTest {
     }
 
     private Path file() {
-        return folder.resolve("serf/local.keyring");
+        return directory.resolve("serf/local.keyring");
     }
 
     @Test
-    void withoutAKeyNothingIsSealed() throws IOException {
+    void disablesEncryptionWithoutKey() throws IOException {
         assertThat(open("").isOn()).isFalse();
         assertThat(file()).doesNotExist();
     }
 
     @Test
-    void whoWantsOnlyEncryptedPeersNeedsAKey() throws IOException {
+    void failsWhenKeyIsRequiredButMissing() throws IOException {
         var strict = new Keyring.Config("", true, true, true, true, List.of());
         assertThatThrownBy(() -> Keyring.of(strict, file()))
                 .hasMessageContaining("encrypt_verify_incoming", "there is no key");
@@ -45,7 +45,7 @@ class KeyringTest {
     }
 
     @Test
-    void aRotationOutlivesTheProcessAndBeatsTheConfiguration() throws IOException {
+    void rotatedKeysSurviveRestartAndOverrideConfiguration() throws IOException {
         Keyring ring = open(ONE);
         ring.install(TWO);
         assertThat(open(ONE).keys()).containsExactly(ONE, TWO);
@@ -59,7 +59,7 @@ class KeyringTest {
     }
 
     @Test
-    void onlyTheOwnerReadsTheFile() throws IOException {
+    void keyringFileIsReadableOnlyByOwner() throws IOException {
         open(ONE).install(TWO);
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file())))
                 .isEqualTo("rw-------");
@@ -67,7 +67,7 @@ class KeyringTest {
     }
 
     @Test
-    void whatCannotBeIsRefusedAndChangesNothing() throws IOException {
+    void invalidOperationsLeaveKeyringUnchanged() throws IOException {
         Keyring ring = open(ONE);
         assertThatThrownBy(() -> ring.use(TWO)).hasMessage("Requested key is not in the keyring");
         assertThatThrownBy(() -> ring.remove(ONE))
@@ -80,7 +80,7 @@ class KeyringTest {
     }
 
     @Test
-    void aKeyThatCannotBeKeptIsNotInstalled() throws IOException {
+    void doesNotInstallKeyWhenFileWriteFails() throws IOException {
         Keyring ring = open(ONE);
         DurableFiles.deleteTree(file().getParent());
         Files.writeString(file().getParent(), "in the way");
@@ -89,7 +89,7 @@ class KeyringTest {
     }
 
     @Test
-    void aDamagedFileIsNamedAndNotReplaced() throws IOException {
+    void reportsDamagedFileWithoutReplacingIt() throws IOException {
         Files.createDirectories(file().getParent());
         Files.writeString(file(), "[\"nonsense\"]");
         assertThatThrownBy(() -> open(ONE)).hasMessageContaining(file().toString());
@@ -97,7 +97,7 @@ class KeyringTest {
     }
 
     @Test
-    void aKeyIsNeverShownWhereItMayBeLogged() {
+    void toStringDoesNotRevealKey() {
         assertThat(GossipKey.of(ONE).toString()).doesNotContain(ONE.substring(0, 8));
     }
 

@@ -67,8 +67,8 @@ class FilterTest {
                 "(Port == 1 or Service == web) and Port == 1 | false",
                 "not ( Port == 1 ) and Service == web | true",
             })
-    void judgesAsConsulDoes(String filter, boolean taken) {
-        assertThat(Filter.of(filter, NodeService.class).test(WEB)).isEqualTo(taken);
+    void evaluatesFiltersLikeConsul(String filter, boolean expected) {
+        assertThat(Filter.of(filter, NodeService.class).test(WEB)).isEqualTo(expected);
     }
 
     @ParameterizedTest
@@ -84,14 +84,14 @@ class FilterTest {
                 "Meta.version is not empty|Invalid match operator \"Is Not Empty\" for selector \"Meta.version\"",
                 "Port == abc|Failed to coerce value \"abc\" for selector \"Port\": strconv.ParseInt: parsing \"abc\": invalid syntax",
             })
-    void refusalNamesTheCause(String filter, String why) {
+    void invalidFilterErrorStatesCause(String filter, String message) {
         assertThatThrownBy(() -> Filter.of(filter, NodeService.class))
                 .isInstanceOf(ApiException.class)
-                .hasMessage("Failed to create boolean expression evaluator: " + why);
+                .hasMessage("Failed to create boolean expression evaluator: " + message);
     }
 
     @Test
-    void depthLengthAndRepetitionsAreBounded() {
+    void rejectsExcessiveDepthLengthOrRepetition() {
         String ok = "(".repeat(16) + "Port == 1" + ")".repeat(16);
         assertThat(Filter.of(ok, NodeService.class).test(WEB)).isFalse();
         for (String bad :
@@ -144,7 +144,7 @@ class FilterTest {
 
     /** This expression takes about 1,000 steps per character, or 0.2 s for a 4 KB value. */
     @Test
-    void expressionThatTakesTooLongIsGivenUp() {
+    void abortsEvaluationAfterTimeout() {
         Predicate<NodeService> costly =
                 Filter.of("Service matches `((x?){20}){20}y`", NodeService.class);
         byte[] json = ("{\"Service\":\"" + "x".repeat(4_096) + "\"}").getBytes(UTF_8);
@@ -156,7 +156,7 @@ class FilterTest {
     }
 
     @Test
-    void anyTextIsAFilterOrIsRefused() {
+    void randomInputCompilesOrFailsWithApiException() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         String[] words = {
@@ -178,7 +178,7 @@ class FilterTest {
     }
 
     @Test
-    void connectivesAgreeWithANaiveEvaluation() {
+    void booleanOperatorsMatchReferenceEvaluation() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         for (int i = 0; i < 5_000; i++) {

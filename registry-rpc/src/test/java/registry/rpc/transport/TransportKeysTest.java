@@ -40,11 +40,11 @@ class TransportKeysTest {
         opened.reversed().forEach(Transport::close);
     }
 
-    private static Keyring ring(String... keys) throws IOException {
-        return ring(true, true, keys);
+    private static Keyring keyring(String... keys) throws IOException {
+        return keyring(true, true, keys);
     }
 
-    private static Keyring ring(boolean incoming, boolean outgoing, String... keys)
+    private static Keyring keyring(boolean incoming, boolean outgoing, String... keys)
             throws IOException {
         Keyring ring =
                 Keyring.of(
@@ -79,9 +79,9 @@ class TransportKeysTest {
         return transport.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
-    private void works(Keyring dialler, Keyring server) throws Exception {
+    private void assertConnects(Keyring client, Keyring server) throws Exception {
         InetSocketAddress at = serve(server);
-        PeerDialer peer = transport(dialler).dial("", echo(), () -> at, 100);
+        PeerDialer peer = transport(client).dial("", echo(), () -> at, 100);
         await().until(() -> peer.connection() != null);
         byte[] body = new byte[1_000_000];
         assertThat(Objects.requireNonNull(peer.connection()).call((byte) 1, body, 10_000, 0))
@@ -89,47 +89,47 @@ class TransportKeysTest {
                 .isEqualTo(body);
     }
 
-    private void isRefused(Keyring dialler, Keyring server, String why) throws Exception {
+    private void assertRejected(Keyring client, Keyring server, String reason) throws Exception {
         InetSocketAddress at = serve(server);
-        Transport transport = transport(dialler);
+        Transport transport = transport(client);
         PeerDialer peer = transport.dial("", echo(), () -> at, 100);
         await().untilAsserted(() ->
-                assertThat(transport.connections().refusal(at.getAddress())).contains(why));
+                assertThat(transport.connections().refusal(at.getAddress())).contains(reason));
         assertThat(peer.connection()).isNull();
     }
 
     @Test
-    void agentsThatShareAKeyTalk() throws Exception {
-        works(ring(ONE), ring(ONE));
-        works(ring(TWO, ONE), ring(ONE));
-        works(ring(ONE), ring(TWO, ONE));
+    void connectsWhenPeersShareKey() throws Exception {
+        assertConnects(keyring(ONE), keyring(ONE));
+        assertConnects(keyring(TWO, ONE), keyring(ONE));
+        assertConnects(keyring(ONE), keyring(TWO, ONE));
     }
 
     @Test
-    void othersAreRefusedAndToldWhy() throws Exception {
-        isRefused(ring(TWO), ring(ONE), "No installed keys could decrypt the message");
-        isRefused(NONE, ring(ONE), "if it sets encrypt, configure the same key");
-        isRefused(ring(ONE), NONE, "but the peer has none");
+    void rejectsPeerWithoutCommonKeyAndReportsReason() throws Exception {
+        assertRejected(keyring(TWO), keyring(ONE), "No installed keys could decrypt the message");
+        assertRejected(NONE, keyring(ONE), "if it sets encrypt, configure the same key");
+        assertRejected(keyring(ONE), NONE, "but the peer has none");
     }
 
     /** Follows the stages in which encryption is enabled on a running cluster. */
     @Test
-    void aClusterGetsItsFirstKey() throws Exception {
-        Keyring first = ring(false, false, ONE);
-        Keyring second = ring(false, true, ONE);
-        works(NONE, first);
-        works(first, NONE);
-        works(first, second);
-        works(second, first);
-        works(second, ring(ONE));
-        works(ring(ONE), second);
+    void connectsAtEachStageOfEnablingEncryption() throws Exception {
+        Keyring first = keyring(false, false, ONE);
+        Keyring second = keyring(false, true, ONE);
+        assertConnects(NONE, first);
+        assertConnects(first, NONE);
+        assertConnects(first, second);
+        assertConnects(second, first);
+        assertConnects(second, keyring(ONE));
+        assertConnects(keyring(ONE), second);
     }
 
     @Test
-    void aRemovedKeyEndsItsConnections() throws Exception {
-        Keyring server = ring(TWO, ONE);
+    void removingKeyClosesItsConnections() throws Exception {
+        Keyring server = keyring(TWO, ONE);
         InetSocketAddress at = serve(server);
-        PeerDialer peer = transport(ring(ONE, TWO)).dial("", echo(), () -> at, 100);
+        PeerDialer peer = transport(keyring(ONE, TWO)).dial("", echo(), () -> at, 100);
         await().until(() -> peer.connection() != null);
         PeerConnection old = Objects.requireNonNull(peer.connection());
         server.remove(ONE);
@@ -139,7 +139,7 @@ class TransportKeysTest {
 
     @Test
     void rejectsHandshakeThatFinishesAfterItsKeyWasRemoved() throws Exception {
-        Keyring server = ring(TWO, ONE);
+        Keyring server = keyring(TWO, ONE);
         InetSocketAddress at = serve(server);
         assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, () -> null)).isTrue();
 
@@ -153,7 +153,7 @@ class TransportKeysTest {
 
     @Test
     void rejectsHandshakeMadeForTheGossipPort() throws Exception {
-        InetSocketAddress at = serve(ring(ONE));
+        InetSocketAddress at = serve(keyring(ONE));
         assertThatThrownBy(() -> respondsAfterHandshake(at, Handshake.Context.GOSSIP, () -> null))
                 .hasMessageContaining("right port number");
     }
@@ -176,7 +176,7 @@ class TransportKeysTest {
                         }
                     };
             Handshake.Session session =
-                    Handshake.dial(context, ring(ONE).all(), socket.getInputStream(), held);
+                    Handshake.dial(context, keyring(ONE).all(), socket.getInputStream(), held);
             beforeProof.call();
             session.out().write(new PeerHandshake((byte) 7, "", "x", "", 0).bytes());
             session.out().flush();
@@ -193,24 +193,24 @@ class TransportKeysTest {
     }
 
     @Test
-    void whoHasNoKeyReadsNothing() throws Exception {
-        InetSocketAddress at = serve(ring(ONE));
-        try (var stranger = new Socket(at.getAddress(), at.getPort())) {
-            stranger.setSoTimeout((int) SECONDS.toMillis(20));
+    void sendsNothingToPeerWithoutKey() throws Exception {
+        InetSocketAddress at = serve(keyring(ONE));
+        try (var client = new Socket(at.getAddress(), at.getPort())) {
+            client.setSoTimeout((int) SECONDS.toMillis(20));
             var hello = new PeerHandshake((byte) 7, "", "x", "", 0);
-            stranger.getOutputStream().write(hello.bytes());
-            stranger.getOutputStream().write("x".repeat(100).getBytes(UTF_8));
-            assertThat(read(stranger)).isZero();
+            client.getOutputStream().write(hello.bytes());
+            client.getOutputStream().write("x".repeat(100).getBytes(UTF_8));
+            assertThat(read(client)).isZero();
         }
     }
 
     /** Port scanners do this, as do agents whose handshake has timed out. */
     @Test
-    void whoSaysNothingIsNoStranger() throws Exception {
+    void closeBeforeHandshakeIsNotReportedAsRejection() throws Exception {
         try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             new Socket(listener.getInetAddress(), listener.getLocalPort()).close();
             try (Socket silent = listener.accept()) {
-                assertThatThrownBy(() -> PeerStream.accept(silent, null, ring(ONE)))
+                assertThatThrownBy(() -> PeerStream.accept(silent, null, keyring(ONE)))
                         .isInstanceOf(EOFException.class);
             }
         }

@@ -48,7 +48,7 @@ class TransportTest {
 
     @BeforeEach
     void listen() throws IOException {
-        server = hub("c1", service("server", this::answer));
+        server = newTransport("c1", protocol("server", this::respond));
         address = server.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
@@ -60,7 +60,7 @@ class TransportTest {
     }
 
     /** Echoes requests of type 1, rejects type 2, and holds all others without a response. */
-    private void answer(PeerConnection.Request request) {
+    private void respond(PeerConnection.Request request) {
         switch (request.type()) {
             case 1 -> request.reply(request.body());
             case 2 -> request.refuse("no");
@@ -69,8 +69,8 @@ class TransportTest {
     }
 
     @Test
-    void callsOfAllSizesAreAnswered() throws Exception {
-        PeerConnection peerConnection = link(dial("server"));
+    void echoesRequestsUpToMaxFrameSize() throws Exception {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         for (int size : new int[] {0, 1, 200, 70_000, MAX_FRAME - 10}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
@@ -88,8 +88,8 @@ class TransportTest {
     }
 
     @Test
-    void manyCallersShareALink() throws Exception {
-        PeerConnection peerConnection = link(dial("server"));
+    void multiplexesConcurrentCalls() throws Exception {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         try (var callers = Executors.newVirtualThreadPerTaskExecutor()) {
             List<CompletableFuture<Void>> done = new ArrayList<>();
             for (int i = 0; i < 64; i++) {
@@ -114,8 +114,8 @@ class TransportTest {
     }
 
     @Test
-    void aCallThatIsNotAnsweredEndsAtItsDeadline() {
-        PeerConnection peerConnection = link(dial("server"));
+    void callTimesOutWithoutResponse() {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         assertThatThrownBy(() -> peerConnection.call((byte) 3, new byte[1], 100, 0).get(5, SECONDS))
                 .isInstanceOf(ExecutionException.class)
                 .hasCauseInstanceOf(TimeoutException.class);
@@ -123,26 +123,27 @@ class TransportTest {
 
     /** Raft uses timeouts of this length. */
     @Test
-    void aShortDeadlineIsNoticedSoon() {
-        PeerConnection peerConnection = link(dial("server"));
-        long began = System.nanoTime();
+    void enforcesShortTimeoutPromptly() {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
+        long startNanos = System.nanoTime();
         for (int i = 0; i < 20; i++) {
             CompletableFuture<byte[]> call = peerConnection.call((byte) 3, new byte[1], 50, 0);
             assertThatThrownBy(() -> call.get(5, SECONDS))
                     .hasCauseInstanceOf(TimeoutException.class);
         }
-        assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(Duration.ofSeconds(4));
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
+                .isLessThan(Duration.ofSeconds(4));
     }
 
     @Test
-    void aLinkAtRestStaysWhileBothEndsLive() {
-        PeerConnection peerConnection = link(dial("server"));
+    void keepsIdleConnectionOpen() {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         await().during(6, SECONDS).atMost(8, SECONDS).until(peerConnection::isOpen);
     }
 
     @Test
-    void whatIsPendingFailsWhenTheOtherEndGoes() throws Exception {
-        PeerConnection peerConnection = link(dial("server"));
+    void failsPendingCallsWhenPeerCloses() throws Exception {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         List<CompletableFuture<byte[]>> calls = new ArrayList<>();
         for (int i = 0; i < 1000; i++) {
             calls.add(peerConnection.call((byte) 3, new byte[10], 60_000, 0));
@@ -154,37 +155,37 @@ class TransportTest {
     }
 
     @Test
-    void aLinkThatEndedIsDialledAgain() throws Exception {
+    void reconnectsAfterConnectionLoss() throws Exception {
         PeerDialer peer = dial("server");
-        PeerConnection first = link(peer);
+        PeerConnection first = awaitConnection(peer);
         server.close();
         await().atMost(5, SECONDS).until(() -> peer.connection() == null);
-        server = hub("c1", service("server", this::answer));
+        server = newTransport("c1", protocol("server", this::respond));
         server.listen(address);
-        PeerConnection second = link(peer);
+        PeerConnection second = awaitConnection(peer);
         assertThat(second).isNotSameAs(first);
         assertThat(second.call((byte) 1, new byte[1], 5000, 0).get(5, SECONDS)).hasSize(1);
     }
 
     @Test
-    void anotherClusterAndSomebodyElseAreNotWelcome() throws Exception {
-        Transport stranger = hub("c2", service("x", request -> {}));
+    void rejectsHandshakeForOtherClusterOrNode() throws Exception {
+        Transport stranger = newTransport("c2", protocol("x", request -> {}));
         PeerDialer foreign =
-                stranger.dial("server", service("x", request -> {}), () -> address, 50);
+                stranger.dial("server", protocol("x", request -> {}), () -> address, 50);
         opened.add(foreign);
         PeerDialer mistaken = dial("another");
-        PeerDialer young =
-                hub("", service("y", request -> {}))
-                        .dial("", service("y", request -> {}), () -> address, 50);
-        opened.add(young);
-        link(dial("server"));
-        assertThat(young.connection()).as("a peer without a cluster").isNull();
+        PeerDialer withoutCluster =
+                newTransport("", protocol("y", request -> {}))
+                        .dial("", protocol("y", request -> {}), () -> address, 50);
+        opened.add(withoutCluster);
+        awaitConnection(dial("server"));
+        assertThat(withoutCluster.connection()).as("a peer without a cluster").isNull();
         assertThat(foreign.connection()).isNull();
         assertThat(mistaken.connection()).isNull();
     }
 
     @Test
-    void anIncomingLinkOfAPeerEndsItsPredecessor() throws Exception {
+    void newIncomingConnectionReplacesPreviousOne() throws Exception {
         AtomicInteger ended = new AtomicInteger();
         Protocol one =
                 new Protocol(
@@ -205,27 +206,27 @@ class TransportTest {
                         MAX_FRAME * 2,
                         Thread.ofVirtual().factory(),
                         Role.SERVER);
-        Transport transport = hub("c1", one);
+        Transport transport = newTransport("c1", one);
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
-        Protocol client = service("client", request -> {});
-        Transport first = hub("c1", client);
+        Protocol client = protocol("client", request -> {});
+        Transport first = newTransport("c1", client);
         PeerDialer before = first.dial("one", client, () -> at, 60_000);
-        PeerConnection old = link(before);
+        PeerConnection old = awaitConnection(before);
         before.wake();
-        PeerDialer after = hub("c1", client).dial("one", client, () -> at, 60_000);
+        PeerDialer after = newTransport("c1", client).dial("one", client, () -> at, 60_000);
         opened.add(after);
-        link(after);
+        awaitConnection(after);
         await().atMost(5, SECONDS).until(() -> !old.isOpen());
         assertThat(ended.get()).isGreaterThanOrEqualTo(1);
         before.close();
     }
 
     @Test
-    void aPeerThatReadsNothingBlocksNobody() throws Exception {
+    void callsDoNotBlockWhenPeerStopsReading() throws Exception {
         try (ServerSocket frozen = new ServerSocket(0)) {
-            Protocol client = service("client", request -> {});
+            Protocol client = protocol("client", request -> {});
             PeerDialer peer =
-                    hub("c1", client)
+                    newTransport("c1", client)
                             .dial(
                                     "frozen",
                                     client,
@@ -236,33 +237,33 @@ class TransportTest {
             PeerHandshake.read(new DataInputStream(socket.getInputStream()));
             socket.getOutputStream()
                     .write(new PeerHandshake(ECHO, "c1", "frozen", "client", 0).bytes());
-            PeerConnection peerConnection = link(peer);
+            PeerConnection peerConnection = awaitConnection(peer);
             byte[] body = new byte[64 << 10];
             List<CompletableFuture<byte[]>> calls = new ArrayList<>();
             for (int i = 0; i < 512; i++) {
                 calls.add(peerConnection.call((byte) 1, body, 60_000, 0));
             }
-            long refused =
+            long rejected =
                     calls.stream().filter(CompletableFuture::isCompletedExceptionally).count();
-            assertThat(refused).isGreaterThan(300);
+            assertThat(rejected).isGreaterThan(300);
             await().atMost(8, SECONDS).until(() -> !peerConnection.isOpen());
             assertThat(calls).allMatch(CompletableFuture::isCompletedExceptionally);
         }
     }
 
     @Test
-    void garbageIsShownTheDoor() throws Exception {
+    void closesConnectionOnMalformedInput() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         System.out.println("seed " + seed);
         Random random = new Random(seed);
-        PeerConnection good = link(dial("server"));
+        PeerConnection good = awaitConnection(dial("server"));
         for (int i = 0; i < 50; i++) {
             try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
                 byte[] bytes = new byte[random.nextInt(1, 4000)];
                 random.nextBytes(bytes);
                 socket.getOutputStream().write(bytes);
                 socket.setSoTimeout(5000);
-                assertThat(readsEnd(socket)).isTrue();
+                assertThat(isClosedByPeer(socket)).isTrue();
             }
         }
         try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
@@ -271,18 +272,18 @@ class TransportTest {
             PeerHandshake.read(new DataInputStream(socket.getInputStream()));
             new DataOutputStream(socket.getOutputStream()).writeInt(Integer.MAX_VALUE);
             socket.setSoTimeout(5000);
-            assertThat(readsEnd(socket)).isTrue();
+            assertThat(isClosedByPeer(socket)).isTrue();
         }
         assertThat(good.call((byte) 1, new byte[3], 5000, 0).get(5, SECONDS)).hasSize(3);
         await().atMost(5, SECONDS).until(() -> server.connections().count() == 1);
     }
 
     /** A handler whose request size limit is slightly below the maximum frame size. */
-    private final class Narrow implements PeerConnection.Handler {
+    private final class SizeLimitedHandler implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
             try {
-                answer(request);
+                respond(request);
             } catch (ApiException e) {
                 request.refuse(e.text());
             }
@@ -294,15 +295,15 @@ class TransportTest {
         }
     }
 
-    private void listenNarrowly() throws IOException {
-        server = hub("c1", service("server", new Narrow()));
+    private void listenWithSizeLimit() throws IOException {
+        server = newTransport("c1", protocol("server", new SizeLimitedHandler()));
         address = server.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
     @Test
-    void aRequestThatIsTooLongIsReadOverAndRefused() throws Exception {
-        listenNarrowly();
-        PeerConnection connection = link(dial("server"));
+    void skipsAndRejectsOversizedRequest() throws Exception {
+        listenWithSizeLimit();
+        PeerConnection connection = awaitConnection(dial("server"));
         var tooLong = connection.call((byte) 1, new byte[MAX_REQUEST + 1], 5000, 0);
         assertThatThrownBy(() -> tooLong.get(5, SECONDS)).hasMessageContaining("too large");
         byte[] longest = new byte[MAX_REQUEST];
@@ -310,7 +311,7 @@ class TransportTest {
         assertThat(connection.isOpen()).isTrue();
     }
 
-    private Socket announce(String from, int length, int sent) throws IOException {
+    private Socket sendPartialRequest(String from, int length, int sent) throws IOException {
         Socket socket = new Socket();
         socket.bind(new InetSocketAddress(from, 0));
         socket.connect(address);
@@ -324,30 +325,32 @@ class TransportTest {
 
     /** Without the quota, 16 frames that lacked their last byte were enough to crash a server. */
     @Test
-    void whoHoldsMemoryWithUnfinishedRequestsIsCutOffForOthers() throws Exception {
-        listenNarrowly();
+    void evictsConnectionsThatHoldMemoryWithPartialRequests() throws Exception {
+        listenWithSizeLimit();
         int enough = (int) (Runtime.getRuntime().maxMemory() / 8 / MAX_REQUEST) + 1;
-        List<Socket> strangers = new ArrayList<>();
+        List<Socket> attackers = new ArrayList<>();
         try {
             for (int n = 0; n < enough; n++) {
-                strangers.add(announce("127.0.0." + (2 + n / 200), MAX_REQUEST, MAX_REQUEST - 1));
+                attackers.add(
+                        sendPartialRequest(
+                                "127.0.0." + (2 + n / 200), MAX_REQUEST, MAX_REQUEST - 1));
             }
-            PeerConnection good = link(dial("server"));
+            PeerConnection good = awaitConnection(dial("server"));
             byte[] large = new byte[MAX_REQUEST];
             assertThat(good.call((byte) 1, large, 9000, 0).get(9, SECONDS)).isEqualTo(large);
-            await().until(() -> server.connections().count() <= strangers.size());
+            await().until(() -> server.connections().count() <= attackers.size());
         } finally {
-            for (Socket stranger : strangers) {
+            for (Socket stranger : attackers) {
                 stranger.close();
             }
         }
     }
 
     @Test
-    void aMessageThatDoesNotEndEndsItsConnection() throws Exception {
-        server = hub("c1", resting("server"));
+    void closesConnectionWhenFrameIsNeverCompleted() throws Exception {
+        server = newTransport("c1", clientProtocol("server"));
         address = server.listen(new InetSocketAddress("127.0.0.1", 0));
-        try (Socket slow = announce("127.0.0.1", 100, 99)) {
+        try (Socket slow = sendPartialRequest("127.0.0.1", 100, 99)) {
             await().until(() -> server.connections().count() == 1);
             long later = System.nanoTime() + SECONDS.toNanos(50);
             server.connections().tick(later, later);
@@ -355,21 +358,21 @@ class TransportTest {
             later += SECONDS.toNanos(10);
             server.connections().tick(later, later);
             assertThat(server.connections().count()).isZero();
-            assertThat(readsEnd(slow)).isTrue();
+            assertThat(isClosedByPeer(slow)).isTrue();
         }
     }
 
     /** One client must not be able to lock out the others. */
     @Test
-    void aClientHasAPartOfTheConnections() throws Exception {
+    void limitsConnectionsPerClient() throws Exception {
         List<Socket> many = new ArrayList<>();
         try {
             for (int n = 0; n < 257; n++) {
                 many.add(new Socket(address.getAddress(), address.getPort()));
             }
             many.getLast().setSoTimeout(5000);
-            assertThat(readsEnd(many.getLast())).isTrue();
-            try (Socket other = announce("127.0.0.2", 1, 1)) {
+            assertThat(isClosedByPeer(many.getLast())).isTrue();
+            try (Socket other = sendPartialRequest("127.0.0.2", 1, 1)) {
                 assertThat(other.getInputStream().read()).isNotNegative();
             }
         } finally {
@@ -380,24 +383,24 @@ class TransportTest {
     }
 
     @Test
-    void whoSaysNothingIsDroppedAfterTwelveSeconds() throws Exception {
+    void closesSocketAfterHandshakeTimeout() throws Exception {
         List<Socket> silent = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
             silent.add(new Socket(address.getAddress(), address.getPort()));
         }
-        link(dial("server")); // The earlier sockets have been accepted by now.
+        awaitConnection(dial("server")); // The earlier sockets have been accepted by now.
         long later = System.nanoTime() + SECONDS.toNanos(13);
         server.connections().tick(later, later);
         for (Socket socket : silent) {
             socket.setSoTimeout(6000);
-            assertThat(readsEnd(socket)).isTrue();
+            assertThat(isClosedByPeer(socket)).isTrue();
             socket.close();
         }
     }
 
     @Test
-    void whoWasAwayItselfAccusesNobody() throws Exception {
-        PeerConnection peerConnection = link(dial("server"));
+    void keepsConnectionsAfterLocalProcessPause() throws Exception {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         await().until(() -> server.connections().count() == 1); // The server may register it later.
         long now = System.nanoTime();
         server.connections().tick(now, now + SECONDS.toNanos(60));
@@ -406,8 +409,8 @@ class TransportTest {
     }
 
     @Test
-    void whoIsSilentWhileOthersAreAwakeIsLeft() throws Exception {
-        PeerConnection peerConnection = link(dial("server"));
+    void closesConnectionAfterReadTimeout() throws Exception {
+        PeerConnection peerConnection = awaitConnection(dial("server"));
         await().until(() -> server.connections().count() == 1); // The server may register it later.
         long now = System.nanoTime();
         server.connections().tick(now + SECONDS.toNanos(60), now + SECONDS.toNanos(60) + 1);
@@ -416,12 +419,12 @@ class TransportTest {
 
     /** Frequent pings would waste bandwidth between datacenters. */
     @Test
-    void aConnectionThatRestsMayBeSilentForLonger() {
-        Protocol resting = resting("client");
-        Transport client = hub("c1", resting);
-        PeerDialer dialer = client.dial("server", resting, () -> address, 50);
+    void idleClientConnectionTimesOutOnlyAfterRequest() {
+        Protocol protocol = clientProtocol("client");
+        Transport client = newTransport("c1", protocol);
+        PeerDialer dialer = client.dial("server", protocol, () -> address, 50);
         opened.add(dialer);
-        PeerConnection connection = link(dialer);
+        PeerConnection connection = awaitConnection(dialer);
         long later = System.nanoTime() + SECONDS.toNanos(30);
         client.connections().tick(later, later + 1);
         assertThat(connection.isOpen()).isTrue();
@@ -436,13 +439,13 @@ class TransportTest {
      * for that thread, rebinding failed in 1 of 300 attempts, and in 1 of 12 on a busy host.
      */
     @Test
-    void aPortThatWasClosedIsFreeAtOnce() throws Exception {
+    void portIsReusableImmediatelyAfterClose() throws Exception {
         for (int i = 0; i < 10; i++) {
-            Set<Thread> ended = accepting();
+            Set<Thread> ended = acceptThreads();
             server.close();
-            ended.removeAll(accepting());
+            ended.removeAll(acceptThreads());
             assertThat(ended).as("accept threads that have exited").isNotEmpty();
-            server = hub("c1", service("server", this::answer));
+            server = newTransport("c1", protocol("server", this::respond));
             assertThat(server.listen(address)).isEqualTo(address);
             try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
                 socket.getOutputStream()
@@ -454,13 +457,13 @@ class TransportTest {
         }
     }
 
-    private static Set<Thread> accepting() {
+    private static Set<Thread> acceptThreads() {
         return Thread.getAllStackTraces().keySet().stream()
                 .filter(thread -> thread.getName().equals("transport-accept"))
                 .collect(Collectors.toSet());
     }
 
-    private static boolean readsEnd(Socket socket) {
+    private static boolean isClosedByPeer(Socket socket) {
         try {
             return socket.getInputStream().read() < 0;
         } catch (java.net.SocketTimeoutException stillOpen) {
@@ -470,21 +473,21 @@ class TransportTest {
         }
     }
 
-    private Transport hub(String cluster, Protocol... services) {
+    private Transport newTransport(String cluster, Protocol... protocols) {
         Transport transport = new Transport(() -> cluster, null);
-        Arrays.asList(services).forEach(transport::serve);
+        Arrays.asList(protocols).forEach(transport::serve);
         opened.add(transport);
         return transport;
     }
 
     private PeerDialer dial(String to) {
-        Protocol client = service("client", request -> {});
-        PeerDialer peer = hub("c1", client).dial(to, client, () -> address, 50);
+        Protocol client = protocol("client", request -> {});
+        PeerDialer peer = newTransport("c1", client).dial(to, client, () -> address, 50);
         opened.add(peer);
         return peer;
     }
 
-    private static Protocol service(String self, PeerConnection.Handler handler) {
+    private static Protocol protocol(String self, PeerConnection.Handler handler) {
         return new Protocol(
                 ECHO,
                 self,
@@ -495,7 +498,7 @@ class TransportTest {
                 Role.SERVER);
     }
 
-    private static Protocol resting(String self) {
+    private static Protocol clientProtocol(String self) {
         return new Protocol(
                 ECHO,
                 self,
@@ -506,42 +509,42 @@ class TransportTest {
                 Role.CLIENT);
     }
 
-    private static PeerConnection link(PeerDialer peer) {
+    private static PeerConnection awaitConnection(PeerDialer peer) {
         return await().atMost(5, SECONDS)
                 .until(peer::connection, peerConnection -> peerConnection != null);
     }
 
     /** A server whose disk was copied and started on another host could otherwise vote twice. */
     @Test
-    void aPeersDoubleOnAnotherHostIsRefusedWhileThePeerIsHeard() throws Exception {
+    void rejectsClonedPeerWhileOriginalIsActive() throws Exception {
         Protocol one =
                 new Protocol(
                         (byte) 8,
                         "server",
-                        this::answer,
+                        this::respond,
                         MAX_FRAME,
                         MAX_FRAME * 4,
                         Thread.ofPlatform().daemon().factory(),
                         Role.SERVER);
         server.serve(one);
-        try (Socket first = greet("127.0.0.1")) {
-            assertThat(isWelcome(first)).isTrue();
+        try (Socket first = sendHandshake("127.0.0.1")) {
+            assertThat(isAccepted(first)).isTrue();
         }
-        try (Socket again = greet("127.0.0.1")) {
-            assertThat(isWelcome(again)).isTrue();
-            try (Socket elsewhere = greet("127.0.0.2")) {
-                assertThat(isWelcome(elsewhere)).isFalse();
+        try (Socket again = sendHandshake("127.0.0.1")) {
+            assertThat(isAccepted(again)).isTrue();
+            try (Socket elsewhere = sendHandshake("127.0.0.2")) {
+                assertThat(isAccepted(elsewhere)).isFalse();
             }
         }
         await().atMost(5, SECONDS)
                 .until(() -> {
-                    try (Socket moved = greet("127.0.0.2")) {
-                        return isWelcome(moved);
+                    try (Socket moved = sendHandshake("127.0.0.2")) {
+                        return isAccepted(moved);
                     }
                 });
     }
 
-    private Socket greet(String from) throws IOException {
+    private Socket sendHandshake(String from) throws IOException {
         Socket socket = new Socket();
         socket.bind(new InetSocketAddress(from, 0));
         socket.connect(address, 1000);
@@ -552,7 +555,7 @@ class TransportTest {
     }
 
     /** Returns whether the server responds to the handshake and keeps the connection open. */
-    private static boolean isWelcome(Socket socket) throws IOException {
+    private static boolean isAccepted(Socket socket) throws IOException {
         try {
             DataInputStream in = new DataInputStream(socket.getInputStream());
             PeerHandshake.read(in);

@@ -38,8 +38,8 @@ class TransportTlsTest {
     private static final String NAME = "server.dc1.consul";
 
     private final List<AutoCloseable> opened = new ArrayList<>();
-    private final AtomicInteger came = new AtomicInteger();
-    private @Nullable Transport dialling;
+    private final AtomicInteger requestCount = new AtomicInteger();
+    private @Nullable Transport clientTransport;
 
     @AfterEach
     void close() throws Exception {
@@ -56,13 +56,14 @@ class TransportTlsTest {
         }
     }
 
-    private static TransportTls tls(String who, boolean incoming, boolean outgoing, String name)
+    private static TransportTls tls(
+            String certificateName, boolean incoming, boolean outgoing, String name)
             throws IOException {
         return new TransportTls(
                 new TransportTls.Config(
                         file("ca.pem"),
-                        who.isEmpty() ? null : file(who + ".pem"),
-                        who.isEmpty() ? null : file(who + ".key"),
+                        certificateName.isEmpty() ? null : file(certificateName + ".pem"),
+                        certificateName.isEmpty() ? null : file(certificateName + ".key"),
                         incoming,
                         false,
                         outgoing,
@@ -76,30 +77,31 @@ class TransportTlsTest {
         return serve(tls, servers ? Role.SERVER : Role.FEDERATED);
     }
 
-    private InetSocketAddress serve(@Nullable TransportTls tls, Role needs) throws IOException {
-        return serve(tls, Keyring.off(), needs);
+    private InetSocketAddress serve(@Nullable TransportTls tls, Role requiredRole)
+            throws IOException {
+        return serve(tls, Keyring.off(), requiredRole);
     }
 
-    private InetSocketAddress serve(@Nullable TransportTls tls, Keyring keys, Role needs)
+    private InetSocketAddress serve(@Nullable TransportTls tls, Keyring keys, Role requiredRole)
             throws IOException {
         var transport = new Transport(() -> "", tls, keys);
-        transport.serve(service(needs));
+        transport.serve(service(requiredRole));
         opened.add(transport);
         return transport.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
-    private Protocol service(Role needs) {
+    private Protocol service(Role requiredRole) {
         return new Protocol(
                 SERVICE,
                 "s",
                 request -> {
-                    came.incrementAndGet();
+                    requestCount.incrementAndGet();
                     request.reply(request.body());
                 },
                 2 << 20,
                 8 << 20,
                 Thread.ofVirtual().factory(),
-                needs);
+                requiredRole);
     }
 
     private PeerDialer dial(@Nullable TransportTls tls, InetSocketAddress to) {
@@ -109,11 +111,11 @@ class TransportTlsTest {
     private PeerDialer dial(@Nullable TransportTls tls, Keyring keys, InetSocketAddress to) {
         var transport = new Transport(() -> "", tls, keys);
         opened.add(transport);
-        dialling = transport;
+        clientTransport = transport;
         return transport.dial("", service(Role.CLIENT), () -> to, 100);
     }
 
-    private static void works(PeerDialer peer) throws Exception {
+    private static void assertConnects(PeerDialer peer) throws Exception {
         await().atMost(Duration.ofSeconds(10)).until(() -> peer.connection() != null);
         PeerConnection peerConnection = peer.connection();
         for (int size : new int[] {0, 200, 100_000, 1_000_000}) {
@@ -125,50 +127,51 @@ class TransportTlsTest {
     }
 
     /** Asserts that the dialer fails to connect for one second, which covers several attempts. */
-    private void isRefused(PeerDialer peer) {
+    private void assertRejected(PeerDialer peer) {
         BooleanSupplier linked = () -> peer.connection() != null;
         await().during(Duration.ofSeconds(1))
                 .atMost(Duration.ofSeconds(3))
                 .until(() -> !linked.getAsBoolean());
-        assertThat(came).hasValue(0);
+        assertThat(requestCount).hasValue(0);
     }
 
     /** Asserts that the dialer is rejected and records the expected reason. */
-    private void isToldWhy(PeerDialer peer, InetSocketAddress at, String why) {
+    private void assertRejectedWithReason(PeerDialer peer, InetSocketAddress at, String reason) {
         await().atMost(Duration.ofSeconds(20))
                 .untilAsserted(() ->
-                        assertThat(dialling.connections().refusal(at.getAddress())).contains(why));
+                        assertThat(clientTransport.connections().refusal(at.getAddress()))
+                                .contains(reason));
         assertThat(peer.connection()).isNull();
-        assertThat(came).hasValue(0);
+        assertThat(requestCount).hasValue(0);
     }
 
     @Test
-    void bothEndsShowACertificate() throws Exception {
+    void connectsWithMutualTls() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
-        works(dial(tls("client", true, true, NAME), at));
-        works(dial(tls("server", true, true, NAME), at));
+        assertConnects(dial(tls("client", true, true, NAME), at));
+        assertConnects(dial(tls("server", true, true, NAME), at));
     }
 
     @Test
     void certificateWithoutVerifyIncomingDoesNotReplaceTheKey() throws Exception {
         InetSocketAddress at = serve(tls("server", false, false, ""), keyring(KEY), Role.FEDERATED);
 
-        isToldWhy(dial(tls("", false, true, ""), at), at, "same encrypt key");
-        isToldWhy(dial(tls("client", false, true, ""), at), at, "same encrypt key");
-        isToldWhy(
+        assertRejectedWithReason(dial(tls("", false, true, ""), at), at, "same encrypt key");
+        assertRejectedWithReason(dial(tls("client", false, true, ""), at), at, "same encrypt key");
+        assertRejectedWithReason(
                 dial(tls("client", false, true, ""), keyring(OTHER_KEY), at),
                 at,
                 "same encrypt key");
-        works(dial(tls("", false, true, ""), keyring(KEY), at));
-        works(dial(null, keyring(KEY), at));
+        assertConnects(dial(tls("", false, true, ""), keyring(KEY), at));
+        assertConnects(dial(null, keyring(KEY), at));
     }
 
     @Test
     void verifiedCertificateAdmitsPeerWithAnotherKey() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), keyring(KEY), Role.FEDERATED);
 
-        works(dial(tls("client", false, true, NAME), keyring(OTHER_KEY), at));
-        works(dial(tls("client", false, true, NAME), at));
+        assertConnects(dial(tls("client", false, true, NAME), keyring(OTHER_KEY), at));
+        assertConnects(dial(tls("client", false, true, NAME), at));
     }
 
     @Test
@@ -185,43 +188,46 @@ class TransportTlsTest {
     }
 
     @Test
-    void aPlainPeerIsRefused() throws Exception {
+    void rejectsPlaintextPeer() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
-        isToldWhy(
+        assertRejectedWithReason(
                 dial(null, at),
                 at,
                 "if it sets verify_incoming, configure ca_file and verify_outgoing");
     }
 
     @Test
-    void aPeerWithoutACertificateIsRefused() throws Exception {
+    void rejectsPeerWithoutCertificate() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
-        isToldWhy(dial(tls("", false, true, ""), at), at, "the peer requires a client certificate");
+        assertRejectedWithReason(
+                dial(tls("", false, true, ""), at), at, "the peer requires a client certificate");
     }
 
     @Test
-    void aPeerOfAnotherAuthorityIsRefused() throws Exception {
+    void rejectsUntrustedClientOrWrongServerName() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
-        var stranger =
-                new TransportTls(keys(file("ca.pem"), file("stranger.pem"), file("stranger.key")));
-        isToldWhy(dial(stranger, at), at, "the peer rejected the certificate in ");
-        isToldWhy(dial(tls("", false, true, "x"), at), at, "is not valid for x");
+        var untrusted =
+                new TransportTls(
+                        tlsConfig(file("ca.pem"), file("stranger.pem"), file("stranger.key")));
+        assertRejectedWithReason(dial(untrusted, at), at, "the peer rejected the certificate in ");
+        assertRejectedWithReason(dial(tls("", false, true, "x"), at), at, "is not valid for x");
     }
 
     @Test
-    void aServerOfAnotherAuthorityIsNotTalkedTo() throws Exception {
+    void rejectsServerWithUntrustedCertificate() throws Exception {
         InetSocketAddress at = serve(tls("stranger", false, true, ""), false);
-        isToldWhy(dial(tls("client", false, true, ""), at), at, "is not signed by a CA in ");
+        assertRejectedWithReason(
+                dial(tls("client", false, true, ""), at), at, "is not signed by a CA in ");
     }
 
     /** A client certificate must not be accepted as a server certificate in either direction. */
     @Test
-    void whoIsNotNamedAsAServerIsNone() throws Exception {
+    void rejectsClientCertificateInServerRole() throws Exception {
         InetSocketAddress client = serve(tls("client", true, true, NAME), false);
-        isRefused(dial(tls("server", true, true, NAME), client));
+        assertRejected(dial(tls("server", true, true, NAME), client));
         InetSocketAddress raft = serve(tls("server", true, true, NAME), true);
-        isRefused(dial(tls("client", true, true, NAME), raft));
-        works(dial(tls("server", true, true, NAME), raft));
+        assertRejected(dial(tls("client", true, true, NAME), raft));
+        assertConnects(dial(tls("server", true, true, NAME), raft));
     }
 
     /**
@@ -229,11 +235,11 @@ class TransportTlsTest {
      * set.
      */
     @Test
-    void withoutVerifyIncomingPlainAndTlsAreTaken() throws Exception {
+    void acceptsPlaintextAndTlsWithoutVerifyIncoming() throws Exception {
         InetSocketAddress at = serve(tls("server", false, false, ""), false);
-        works(dial(null, at));
-        works(dial(tls("", false, true, NAME), at));
-        works(dial(tls("client", true, true, ""), at));
+        assertConnects(dial(null, at));
+        assertConnects(dial(tls("", false, true, NAME), at));
+        assertConnects(dial(tls("client", true, true, ""), at));
     }
 
     /**
@@ -241,45 +247,50 @@ class TransportTlsTest {
      * open throughout.
      */
     @Test
-    void aNewAuthorityTakesThePlaceOfTheOldOne(@TempDir Path dir) throws Exception {
+    void rotatesCaWithoutDroppingConnections(@TempDir Path dir) throws Exception {
         var both = dir.resolve("both.pem");
         Files.writeString(
                 both, Files.readString(file("ca.pem")) + Files.readString(file("other-ca.pem")));
-        TransportTls.Config first = keys(file("ca.pem"), file("server.pem"), file("server.key"));
+        TransportTls.Config first =
+                tlsConfig(file("ca.pem"), file("server.pem"), file("server.key"));
         var server = new TransportTls(first);
         var client = new TransportTls(first);
         InetSocketAddress at = serve(server, false);
         PeerDialer old = dial(client, at);
-        works(old);
+        assertConnects(old);
         PeerConnection lasting = old.connection();
         for (TransportTls.Config step :
                 List.of(
-                        keys(both, file("server.pem"), file("server.key")),
-                        keys(both, file("stranger.pem"), file("stranger.key")),
-                        keys(file("other-ca.pem"), file("stranger.pem"), file("stranger.key")))) {
+                        tlsConfig(both, file("server.pem"), file("server.key")),
+                        tlsConfig(both, file("stranger.pem"), file("stranger.key")),
+                        tlsConfig(
+                                file("other-ca.pem"),
+                                file("stranger.pem"),
+                                file("stranger.key")))) {
             server.reload(step);
-            works(dial(client, at));
+            assertConnects(dial(client, at));
             client.reload(step);
-            works(dial(client, at));
+            assertConnects(dial(client, at));
         }
-        works(old);
+        assertConnects(old);
         assertThat(old.connection()).isSameAs(lasting);
-        came.set(0);
-        isRefused(dial(new TransportTls(first), at));
+        requestCount.set(0);
+        assertRejected(dial(new TransportTls(first), at));
     }
 
     @Test
-    void aReloadOfFilesThatDoNotFitChangesNothing(@TempDir Path dir) throws Exception {
-        var server = new TransportTls(keys(file("ca.pem"), file("server.pem"), file("server.key")));
+    void keepsCertificatesWhenReloadFails(@TempDir Path dir) throws Exception {
+        var server =
+                new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), file("server.key")));
         InetSocketAddress at = serve(server, false);
-        server.reload(keys(file("ca.pem"), file("server.pem"), file("client.key")));
-        server.reload(keys(dir.resolve("none"), file("server.pem"), file("server.key")));
-        works(dial(tls("client", true, true, NAME), at));
+        server.reload(tlsConfig(file("ca.pem"), file("server.pem"), file("client.key")));
+        server.reload(tlsConfig(dir.resolve("none"), file("server.pem"), file("server.key")));
+        assertConnects(dial(tls("client", true, true, NAME), at));
     }
 
     /** Covers {@code auto_encrypt.allow_tls}. */
     @Test
-    void whoHasNoCertificateMayOnlyDoWhatAgentsDo() throws Exception {
+    void limitsPeerWithoutCertificateToClientRole() throws Exception {
         var server =
                 new TransportTls(
                         new TransportTls.Config(
@@ -295,23 +306,28 @@ class TransportTlsTest {
         InetSocketAddress agents = serve(server, Role.CLIENT);
         InetSocketAddress datacenters = serve(server, Role.FEDERATED);
         InetSocketAddress servers = serve(server, Role.SERVER);
-        TransportTls nobody = tls("", false, true, NAME);
-        isToldWhy(dial(nobody, datacenters), datacenters, "servers need cert_file and key_file");
-        isToldWhy(dial(nobody, servers), servers, "servers need cert_file and key_file");
-        isToldWhy(dial(null, agents), agents, "configure ca_file and verify_outgoing");
-        isRefused(dial(tls("client", false, true, NAME), servers));
-        works(dial(nobody, agents));
-        works(dial(tls("client", false, true, NAME), datacenters));
-        works(dial(tls("server", false, true, NAME), servers));
+        TransportTls withoutCertificate = tls("", false, true, NAME);
+        assertRejectedWithReason(
+                dial(withoutCertificate, datacenters),
+                datacenters,
+                "servers need cert_file and key_file");
+        assertRejectedWithReason(
+                dial(withoutCertificate, servers), servers, "servers need cert_file and key_file");
+        assertRejectedWithReason(
+                dial(null, agents), agents, "configure ca_file and verify_outgoing");
+        assertRejected(dial(tls("client", false, true, NAME), servers));
+        assertConnects(dial(withoutCertificate, agents));
+        assertConnects(dial(tls("client", false, true, NAME), datacenters));
+        assertConnects(dial(tls("server", false, true, NAME), servers));
     }
 
     @Test
-    void tlsToAPlainPortIsRefused() throws Exception {
-        isRefused(dial(tls("client", false, true, ""), serve(null, false)));
+    void rejectsTlsWhenServerHasNoCertificate() throws Exception {
+        assertRejected(dial(tls("client", false, true, ""), serve(null, false)));
     }
 
     @Test
-    void rubbishIsShownTheDoor() throws Exception {
+    void closesConnectionOnMalformedInput() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
         var random = new Random(1);
         for (int i = 0; i < 50; i++) {
@@ -329,36 +345,39 @@ class TransportTlsTest {
             silent.setSoTimeout(20_000);
             assertThat(silent.getInputStream().readAllBytes().length).isLessThan(100);
         }
-        works(dial(tls("client", true, true, ""), at));
+        assertConnects(dial(tls("client", true, true, ""), at));
     }
 
     @Test
-    void filesThatCanNotBeUsedAreNamed(@TempDir Path dir) throws Exception {
+    void errorNamesSettingOfInvalidFile(@TempDir Path dir) throws Exception {
         Path none = dir.resolve("none");
         Path text = Files.writeString(dir.resolve("text"), "hello");
-        assertThatThrownBy(
-                        () -> new TransportTls(keys(none, file("server.pem"), file("server.key"))))
+        assertThatThrownBy(() ->
+                        new TransportTls(tlsConfig(none, file("server.pem"), file("server.key"))))
                 .hasMessageContaining("ca_file: can't read");
-        assertThatThrownBy(
-                        () -> new TransportTls(keys(text, file("server.pem"), file("server.key"))))
+        assertThatThrownBy(() ->
+                        new TransportTls(tlsConfig(text, file("server.pem"), file("server.key"))))
                 .hasMessageContaining("ca_file");
-        assertThatThrownBy(() -> new TransportTls(keys(file("ca.pem"), text, file("server.key"))))
+        assertThatThrownBy(
+                        () -> new TransportTls(tlsConfig(file("ca.pem"), text, file("server.key"))))
                 .hasMessageContaining("cert_file");
-        assertThatThrownBy(() -> new TransportTls(keys(file("ca.pem"), file("server.pem"), text)))
+        assertThatThrownBy(
+                        () -> new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), text)))
                 .hasMessageContaining("key_file");
         Path cut =
                 Files.writeString(
                         dir.resolve("cut"), Files.readString(file("client.key")).replace("M", "A"));
-        assertThatThrownBy(() -> new TransportTls(keys(file("ca.pem"), file("client.pem"), cut)))
+        assertThatThrownBy(
+                        () -> new TransportTls(tlsConfig(file("ca.pem"), file("client.pem"), cut)))
                 .hasMessageContaining("key_file");
         assertThatThrownBy(() ->
                         new TransportTls(
-                                keys(file("ca.pem"), file("server.pem"), file("client.key"))))
+                                tlsConfig(file("ca.pem"), file("server.pem"), file("client.key"))))
                 .as("a key that does not match the certificate")
                 .hasMessageContaining("key_file");
     }
 
-    private static TransportTls.Config keys(Path ca, Path certificate, Path key) {
+    private static TransportTls.Config tlsConfig(Path ca, Path certificate, Path key) {
         return new TransportTls.Config(
                 ca, certificate, key, true, false, true, "", false, List.of());
     }

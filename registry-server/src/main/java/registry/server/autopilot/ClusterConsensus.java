@@ -521,9 +521,9 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public void relinquishLeadership() {
-        JraftNode leading = raft;
-        if (leading != null) {
-            voters.relinquishLeadership(leading);
+        JraftNode node = raft;
+        if (node != null) {
+            voters.relinquishLeadership(node);
         }
     }
 

@@ -24,24 +24,25 @@ import registry.server.state.Tx;
 
 /** Tests the Autopilot configuration and the reported server health. */
 class AutopilotHealthMonitorTest {
-    private final Group group = new Group();
+    private final FakeConsensus consensus = new FakeConsensus();
     private final TestServer.FakeMembers members = new TestServer.FakeMembers();
     private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
     private long index;
     private final AutopilotHealthMonitor autopilot = autopilot(AutopilotConfig.DEFAULT);
 
     private AutopilotHealthMonitor autopilot(AutopilotConfig config) {
-        return new AutopilotHealthMonitor(store, group, members, config, InstantSource.system());
+        return new AutopilotHealthMonitor(
+                store, consensus, members, config, InstantSource.system());
     }
 
     /** The leader must manage voters according to the most recently written configuration. */
     @Test
-    void theGroupFollowsWhatWasWritten() {
+    void passesLatestConfigurationToConsensus() {
         autopilot.run(1);
-        assertThat(group.configured).isEqualTo(AutopilotConfig.DEFAULT);
+        assertThat(consensus.configured).isEqualTo(AutopilotConfig.DEFAULT);
         cas(config(false, 3), 0);
         autopilot.run(1);
-        assertThat(group.configured.minQuorum()).isEqualTo(3);
+        assertThat(consensus.configured.minQuorum()).isEqualTo(3);
     }
 
     private static AutopilotConfig config(boolean cleanup, long minQuorum) {
@@ -51,7 +52,7 @@ class AutopilotHealthMonitorTest {
     }
 
     @Test
-    void casLooksAtTheIndexAndZeroMeansThatThereIsNone() {
+    void casRequiresMatchingIndexOrZeroWhenAbsent() {
         AutopilotConfig next = config(false, 0);
         assertThat(autopilot.config()).isEqualTo(AutopilotConfig.DEFAULT);
         assertThat(cas(next, 1)).isFalse();
@@ -71,13 +72,13 @@ class AutopilotHealthMonitorTest {
     }
 
     @Test
-    void healthTellsHowManyMayFail() {
+    void failureToleranceDropsWhenVoterIsUnresponsive() {
         for (String name : List.of("s1", "s2", "s3")) {
             members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name);
         }
         assertThat(autopilot.health().healthy()).isTrue();
         assertThat(autopilot.health().failureTolerance()).isEqualTo(1);
-        group.silent.add("s2");
+        consensus.unresponsive.add("s2");
         assertThat(autopilot.health().healthy()).isFalse();
         assertThat(autopilot.health().failureTolerance()).isZero();
     }
@@ -101,16 +102,16 @@ class AutopilotHealthMonitorTest {
     }
 
     /** A fake cluster of three voters in which the first is the leader. */
-    private static final class Group implements Consensus {
-        final List<String> silent = new ArrayList<>();
+    private static final class FakeConsensus implements Consensus {
+        final List<String> unresponsive = new ArrayList<>();
         AutopilotConfig configured = AutopilotConfig.DEFAULT;
 
         @Override
         public List<FollowerProgress> progress() {
             List<FollowerProgress> progress = new ArrayList<>();
             for (Peer peer : peers()) {
-                boolean answers = !silent.contains(peer.node());
-                progress.add(new FollowerProgress(peer.node(), peer, answers, 10, 1, 100));
+                boolean responsive = !unresponsive.contains(peer.node());
+                progress.add(new FollowerProgress(peer.node(), peer, responsive, 10, 1, 100));
             }
             return progress;
         }

@@ -20,11 +20,11 @@ class BootstrapTest {
         return new ServerMetadata(id, "", expect, BootstrapVote.NONE);
     }
 
-    private static ServerMetadata holds(String id, BootstrapVote bootstrapVote) {
+    private static ServerMetadata voted(String id, BootstrapVote bootstrapVote) {
         return new ServerMetadata(id, "", 3, bootstrapVote);
     }
 
-    private static ServerMetadata takesPart(String id, BootstrapVote bootstrapVote) {
+    private static ServerMetadata running(String id, BootstrapVote bootstrapVote) {
         return new ServerMetadata(id, bootstrapVote.clusterId(), 3, bootstrapVote);
     }
 
@@ -33,7 +33,7 @@ class BootstrapTest {
     }
 
     @Test
-    void waitsUntilAllAreHereThenOneProposes() {
+    void lowestRaftIdProposesOnceExpectedServersArePresent() {
         assertThat(next(fresh("a", 3), fresh("b", 3))).isInstanceOf(Step.Wait.class);
         assertThat(next(fresh("a", 3), fresh("c", 3), fresh("b", 3)))
                 .isEqualTo(new Step.Vote(new BootstrapVote("new", List.of("a", "b", "c"))));
@@ -41,25 +41,25 @@ class BootstrapTest {
     }
 
     @Test
-    void adoptsThePromiseOfAnotherIfItIsNamedThere() {
-        assertThat(next(fresh("b", 3), holds("a", ABC), fresh("c", 3)))
+    void adoptsProposalOnlyIfListedAsInitialVoter() {
+        assertThat(next(fresh("b", 3), voted("a", ABC), fresh("c", 3)))
                 .isEqualTo(new Step.Vote(ABC));
-        assertThat(next(fresh("d", 3), holds("a", ABC), fresh("c", 3)))
+        assertThat(next(fresh("d", 3), voted("a", ABC), fresh("c", 3)))
                 .isInstanceOf(Step.Wait.class);
     }
 
     @Test
-    void takesPartOnlyWhenAllHaveGivenThePromiseOrOneTakesPart() {
-        assertThat(next(holds("a", ABC), holds("b", ABC), fresh("c", 3)))
+    void startsRaftWhenVoteIsUnanimousOrClusterIsRunning() {
+        assertThat(next(voted("a", ABC), voted("b", ABC), fresh("c", 3)))
                 .isInstanceOf(Step.Wait.class);
-        assertThat(next(holds("a", ABC), holds("b", ABC), holds("c", ABC)))
+        assertThat(next(voted("a", ABC), voted("b", ABC), voted("c", ABC)))
                 .isInstanceOf(Step.StartRaft.class);
-        assertThat(next(holds("a", ABC), takesPart("c", ABC))).isInstanceOf(Step.StartRaft.class);
+        assertThat(next(voted("a", ABC), running("c", ABC))).isInstanceOf(Step.StartRaft.class);
     }
 
     @Test
-    void aServerThatExpectsItselfAloneJoinsWhatIsThere() {
-        assertThat(next(fresh("x", 1), takesPart("a", ABC))).isEqualTo(new Step.Join("c1"));
+    void singleServerPrefersJoiningExistingCluster() {
+        assertThat(next(fresh("x", 1), running("a", ABC))).isEqualTo(new Step.Join("c1"));
         assertThat(next(fresh("x", 1)))
                 .isEqualTo(new Step.Vote(new BootstrapVote("new", List.of("x"))));
         assertThat(Bootstrap.next(fresh("x", 1), List.of(), false, () -> "new"))
@@ -67,67 +67,67 @@ class BootstrapTest {
     }
 
     @Test
-    void differentPromisesStopLoudlyUntilAClusterExists() {
-        assertThat(next(holds("a", ABC), holds("b", BCD))).isInstanceOf(Step.Conflict.class);
-        assertThat(next(fresh("c", 3), holds("a", ABC), holds("b", BCD)))
+    void reportsConflictingVotesUntilClusterExists() {
+        assertThat(next(voted("a", ABC), voted("b", BCD))).isInstanceOf(Step.Conflict.class);
+        assertThat(next(fresh("c", 3), voted("a", ABC), voted("b", BCD)))
                 .isInstanceOf(Step.Conflict.class);
-        assertThat(next(holds("a", ABC), takesPart("b", BCD), takesPart("c", BCD)))
+        assertThat(next(voted("a", ABC), running("b", BCD), running("c", BCD)))
                 .isEqualTo(new Step.Join("c2"));
     }
 
     @Test
-    void differentExpectationsAndSeveralClustersAreRefused() {
+    void reportsConflictForMismatchedExpectOrMultipleClusters() {
         assertThat(next(fresh("a", 3), fresh("b", 5), fresh("c", 3)))
                 .isInstanceOf(Step.Conflict.class);
-        assertThat(next(fresh("x", 3), takesPart("a", ABC), takesPart("d", BCD)))
+        assertThat(next(fresh("x", 3), running("a", ABC), running("d", BCD)))
                 .isInstanceOf(Step.Conflict.class);
         assertThat(next(fresh("x", 0))).isInstanceOf(Step.Wait.class);
     }
 
     /** Runs the protocol in random order, with each server seeing a random subset of the others. */
     @Test
-    void neverTwoClustersWhateverEachSees() {
+    void neverBootstrapsTwoClustersWithPartialViews() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
-        int founded = 0;
+        int bootstrapped = 0;
         for (int run = 0; run < 3_000; run++) {
             List<ServerMetadata> servers = new ArrayList<>();
             for (int i = 0; i < 3 + random.nextInt(4); i++) {
                 servers.add(fresh("s" + i, 3));
             }
             for (int step = 0; step < 80; step++) {
-                int who = random.nextInt(servers.size());
-                List<ServerMetadata> seen = seenBy(who, servers, random);
-                ServerMetadata self = servers.get(who);
+                int index = random.nextInt(servers.size());
+                List<ServerMetadata> seen = seenBy(index, servers, random);
+                ServerMetadata self = servers.get(index);
                 if (self.clusterId().isEmpty()) {
-                    servers.set(who, after(self, seen, "c" + run + "-" + step));
+                    servers.set(index, after(self, seen, "c" + run + "-" + step));
                 }
             }
             Set<String> clusters = new HashSet<>();
             servers.forEach(server -> clusters.add(server.clusterId()));
             clusters.remove("");
             assertThat(clusters).as("seed %d, run %d", seed, run).hasSizeLessThanOrEqualTo(1);
-            founded += clusters.size();
+            bootstrapped += clusters.size();
         }
-        assertThat(founded).as("seed %d", seed).isGreaterThan(300);
+        assertThat(bootstrapped).as("seed %d", seed).isGreaterThan(300);
     }
 
     private static List<ServerMetadata> seenBy(
-            int who, List<ServerMetadata> servers, Random random) {
+            int index, List<ServerMetadata> servers, Random random) {
         List<ServerMetadata> seen = new ArrayList<>(servers);
-        seen.remove(who);
+        seen.remove(index);
         Collections.shuffle(seen, random);
         return seen.subList(0, seen.size() - random.nextInt(Math.min(3, seen.size())));
     }
 
     private static ServerMetadata after(ServerMetadata self, List<ServerMetadata> seen, String id) {
         return switch (Bootstrap.next(self, seen, true, () -> id)) {
-            case Step.Vote next -> holds(self.raftId(), next.vote());
-            case Step.StartRaft part -> takesPart(self.raftId(), self.vote());
+            case Step.Vote next -> voted(self.raftId(), next.vote());
+            case Step.StartRaft start -> running(self.raftId(), self.vote());
             case Step.Join join ->
                     new ServerMetadata(self.raftId(), join.clusterId(), 3, BootstrapVote.NONE);
             case Step.Wait wait -> self;
-            case Step.Conflict stuck -> self;
+            case Step.Conflict conflict -> self;
         };
     }
 }

@@ -24,17 +24,17 @@ import registry.server.raft.MemberChange;
  * after every step in each order.
  */
 class ReplacedServersTest {
-    private static final int GOSSIP_NOTICES = 4;
-    private static final int START = 2;
-    private static final int PATIENCE = 60;
+    private static final int FAILURE_DETECTION_SECONDS = 4;
+    private static final int STARTUP_SECONDS = 2;
+    private static final int PROMOTION_TIMEOUT_SECONDS = 60;
 
     private final Map<String, Integer> started = new TreeMap<>();
-    private final Map<String, Integer> ended = new TreeMap<>();
+    private final Map<String, Integer> stopped = new TreeMap<>();
     private final Set<String> voters = new TreeSet<>(List.of("a", "b", "c"));
     private final Map<String, Integer> readySince = new TreeMap<>();
     private final Set<String> learners = new TreeSet<>();
     private String leader = "a";
-    private int leadsSince;
+    private int leaderSince;
     private int now;
 
     /** The server stabilization time, in seconds. */
@@ -44,44 +44,44 @@ class ReplacedServersTest {
         started.put(server, now);
     }
 
-    private void end(String server) {
-        ended.put(server, now);
-        assertThat(voters.stream().filter(voter -> !ended.containsKey(voter)).count())
+    private void stop(String server) {
+        stopped.put(server, now);
+        assertThat(voters.stream().filter(voter -> !stopped.containsKey(voter)).count())
                 .as(
                         "quorum after stopping %s at %s s: voters %s, stopped %s",
-                        server, now, voters, ended)
+                        server, now, voters, stopped)
                 .isGreaterThan(voters.size() / 2);
     }
 
-    private boolean lives(String server) {
-        return !ended.containsKey(server);
+    private boolean isRunning(String server) {
+        return !stopped.containsKey(server);
     }
 
     /**
      * Advances time by one second, in which the leader applies up to {@code maxChanges} planned
      * changes.
      */
-    private void tick(int most) {
+    private void tick(int maxChanges) {
         now++;
-        if (!lives(leader)) {
-            leader = voters.stream().filter(this::lives).findFirst().orElseThrow();
-            leadsSince = now;
+        if (!isRunning(leader)) {
+            leader = voters.stream().filter(this::isRunning).findFirst().orElseThrow();
+            leaderSince = now;
             readySince.clear();
             return;
         }
         learners.forEach(learner -> readySince.putIfAbsent(learner, now));
-        changes().stream().limit(most).forEach(this::make);
+        changes().stream().limit(maxChanges).forEach(this::apply);
     }
 
     private List<MemberChange> changes() {
-        Set<String> answering = new HashSet<>();
-        Map<String, Duration> silent = new HashMap<>();
+        Set<String> responsive = new HashSet<>();
+        Map<String, Duration> sinceLastContact = new HashMap<>();
         for (String voter : voters) {
-            if (lives(voter)) {
-                answering.add(voter);
+            if (isRunning(voter)) {
+                responsive.add(voter);
             } else {
-                int since = Math.max(leadsSince, ended.get(voter));
-                silent.put(voter, Duration.ofSeconds(now - since));
+                int since = Math.max(leaderSince, stopped.get(voter));
+                sinceLastContact.put(voter, Duration.ofSeconds(now - since));
             }
         }
         Map<String, Duration> ready = new HashMap<>();
@@ -91,8 +91,10 @@ class ReplacedServersTest {
         Set<String> all = new TreeSet<>(started.keySet());
         all.addAll(List.of("a", "b", "c"));
         for (String server : all) {
-            if (now >= started.getOrDefault(server, -START) + START) {
-                boolean failed = !lives(server) && now >= ended.get(server) + GOSSIP_NOTICES;
+            if (now >= started.getOrDefault(server, -STARTUP_SECONDS) + STARTUP_SECONDS) {
+                boolean failed =
+                        !isRunning(server)
+                                && now >= stopped.get(server) + FAILURE_DETECTION_SECONDS;
                 members.add(member(server, failed ? State.FAILED : State.ALIVE));
             }
         }
@@ -102,9 +104,9 @@ class ReplacedServersTest {
         return new VoterChangePlanner(
                         leader,
                         voters,
-                        answering,
+                        responsive,
                         Set.of(),
-                        silent,
+                        sinceLastContact,
                         learners,
                         ready,
                         config,
@@ -126,7 +128,7 @@ class ReplacedServersTest {
                 new ServerMetadata(name, "one", 3, BootstrapVote.NONE));
     }
 
-    private void make(MemberChange change) {
+    private void apply(MemberChange change) {
         String server = change.raftId();
         switch (change) {
             case MemberChange.AddLearner add -> learners.add(server);
@@ -142,26 +144,26 @@ class ReplacedServersTest {
         }
     }
 
-    private void pass(int seconds) {
+    private void advance(int seconds) {
         for (int second = 0; second < seconds; second++) {
             tick(9);
         }
     }
 
-    private void awaitVote(String... servers) {
-        int end = now + PATIENCE;
+    private void awaitPromotion(String... servers) {
+        int deadline = now + PROMOTION_TIMEOUT_SECONDS;
         while (!voters.containsAll(List.of(servers))) {
             assertThat(now)
                     .as("voters %s should include %s", voters, List.of(servers))
-                    .isLessThan(end);
+                    .isLessThan(deadline);
             tick(9);
         }
     }
 
-    private void awaitNewOnesAlone() {
-        int end = now + 15 + Math.max(10, stabilization);
+    private void awaitOnlyNewVoters() {
+        int deadline = now + 15 + Math.max(10, stabilization);
         while (!voters.equals(Set.of("d", "e", "f"))) {
-            assertThat(now).as("voters %s, stopped %s", voters, ended).isLessThan(end);
+            assertThat(now).as("voters %s, stopped %s", voters, stopped).isLessThan(deadline);
             tick(9);
         }
     }
@@ -169,23 +171,23 @@ class ReplacedServersTest {
     /** Stops each old server as soon as its replacement is a voter, starting with the leader. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 5, 9, 10, 11, 30})
-    void oneAfterTheOther(int stabilizationTime) {
+    void keepsQuorumWhenReplacingServersOneByOne(int stabilizationTime) {
         stabilization = stabilizationTime;
         for (String[] step : new String[][] {{"d", "a"}, {"e", "b"}, {"f", "c"}}) {
             start(step[0]);
-            awaitVote(step[0]);
-            end(step[1]);
+            awaitPromotion(step[0]);
+            stop(step[1]);
         }
-        awaitNewOnesAlone();
+        awaitOnlyNewVoters();
     }
 
     /** The leader applies only one change per second, so it may discard the rest of a plan. */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
-    void theOldOneEndsBeforeTheNewOneVotes(int stabilizationTime) {
+    void keepsQuorumWhenOldServerStopsFirst(int stabilizationTime) {
         stabilization = stabilizationTime;
         for (String[] step : new String[][] {{"d", "a"}, {"e", "b"}, {"f", "c"}}) {
-            end(step[1]);
+            stop(step[1]);
             start(step[0]);
             while (!voters.contains(step[0])) {
                 tick(1);
@@ -194,7 +196,7 @@ class ReplacedServersTest {
                 tick(1);
             }
         }
-        awaitNewOnesAlone();
+        awaitOnlyNewVoters();
     }
 
     /**
@@ -203,32 +205,32 @@ class ReplacedServersTest {
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
-    void twoAtOnce(int stabilizationTime) {
+    void keepsQuorumWhenReplacingTwoServersTogether(int stabilizationTime) {
         stabilization = stabilizationTime;
         start("d");
         start("e");
-        awaitVote("d", "e");
-        end("a");
-        end("b");
+        awaitPromotion("d", "e");
+        stop("a");
+        stop("b");
         start("f");
-        awaitVote("f");
-        end("c");
-        pass(30);
+        awaitPromotion("f");
+        stop("c");
+        advance(30);
         assertThat(voters).hasSize(5).contains("c", "d", "e", "f");
     }
 
     /** A server that is briefly down is not removed, even though newer voters exist. */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
-    void aRebootCostsNoVote(int stabilizationTime) {
+    void rebootedServerRemainsVoter(int stabilizationTime) {
         stabilization = stabilizationTime;
         start("d");
         start("e");
-        awaitVote("d", "e");
+        awaitPromotion("d", "e");
         for (String server : List.of("c", "b", "a")) {
-            end(server);
-            pass(30);
-            ended.remove(server);
+            stop(server);
+            advance(30);
+            stopped.remove(server);
             tick(9);
             assertThat(voters).containsExactly("a", "b", "c", "d", "e");
         }

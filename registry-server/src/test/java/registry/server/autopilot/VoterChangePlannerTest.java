@@ -54,8 +54,8 @@ class VoterChangePlannerTest {
     /** A builder for the view of the leader a1. */
     private static final class Group {
         private final Set<String> voters;
-        private final Set<String> answering;
-        private final Map<String, Duration> silent = new HashMap<>();
+        private final Set<String> responsive;
+        private final Map<String, Duration> sinceLastContact = new HashMap<>();
         private final Set<String> learners = new HashSet<>();
         private final Map<String, Duration> ready = new HashMap<>();
         private final Set<String> leavers = new HashSet<>();
@@ -63,13 +63,13 @@ class VoterChangePlannerTest {
 
         Group(Set<String> voters) {
             this.voters = voters;
-            this.answering = new HashSet<>(voters);
+            this.responsive = new HashSet<>(voters);
         }
 
         /** Marks a voter as not having responded to the leader for the given time. */
-        Group silent(String voter, Duration time) {
-            answering.remove(voter);
-            silent.put(voter, time);
+        Group unresponsive(String voter, Duration time) {
+            responsive.remove(voter);
+            sinceLastContact.put(voter, time);
             return this;
         }
 
@@ -96,9 +96,17 @@ class VoterChangePlannerTest {
             return this;
         }
 
-        VoterChangePlanner facts() {
+        VoterChangePlanner planner() {
             return new VoterChangePlanner(
-                    "a1", voters, answering, leavers, silent, learners, ready, autopilot, DELAY);
+                    "a1",
+                    voters,
+                    responsive,
+                    leavers,
+                    sinceLastContact,
+                    learners,
+                    ready,
+                    autopilot,
+                    DELAY);
         }
 
         /**
@@ -108,12 +116,12 @@ class VoterChangePlannerTest {
         List<MemberChange> next(String... returned) {
             List<VoterChangePlanner.Candidate> members = new ArrayList<>();
             for (String voter : voters) {
-                boolean alive = answering.contains(voter) || List.of(returned).contains(voter);
+                boolean alive = responsive.contains(voter) || List.of(returned).contains(voter);
                 members.add(member(voter, alive ? State.ALIVE : State.FAILED));
             }
             learners.forEach(learner -> members.add(member(learner, State.ALIVE)));
             return VoterChangePlannerTest.next(
-                    facts(), members.toArray(VoterChangePlanner.Candidate[]::new));
+                    planner(), members.toArray(VoterChangePlanner.Candidate[]::new));
         }
     }
 
@@ -124,28 +132,28 @@ class VoterChangePlannerTest {
     private static final Duration SHORT = STABLE.minusMillis(1);
 
     @Test
-    void aNewcomerLearnsThenVotes() {
-        var newcomer = member("d1", State.ALIVE);
-        assertThat(next(new Group(ABC).facts(), newcomer)).containsExactly(new AddLearner("d1"));
+    void addsNewServerAsLearnerAndPromotesItWhenStable() {
+        var newServer = member("d1", State.ALIVE);
+        assertThat(next(new Group(ABC).planner(), newServer)).containsExactly(new AddLearner("d1"));
         assertThat(new Group(ABC).learner("d1").next()).isEmpty();
         assertThat(new Group(ABC).ready("d1", SHORT).next()).isEmpty();
         assertThat(new Group(ABC).ready("d1", STABLE).next()).containsExactly(new AddVoter("d1"));
-        assertThat(next(new Group(ABC).facts(), member("e1", State.ALIVE, "other"))).isEmpty();
+        assertThat(next(new Group(ABC).planner(), member("e1", State.ALIVE, "other"))).isEmpty();
     }
 
     @Test
-    void aNewcomerVotesAtOnceIfSoConfigured() {
+    void promotesImmediatelyWithZeroStabilizationTime() {
         Group group = new Group(ABC).autopilot(true, 0, Duration.ZERO);
         assertThat(group.ready("d1", Duration.ZERO).next()).containsExactly(new AddVoter("d1"));
     }
 
     @Test
-    void aNewcomerTakesThePlaceOfADeadVoter() {
-        assertThat(new Group(ABC).silent("c1", STABLE).ready("d1", STABLE).next())
+    void promotedLearnerReplacesDeadVoter() {
+        assertThat(new Group(ABC).unresponsive("c1", STABLE).ready("d1", STABLE).next())
                 .containsExactly(new AddVoter("d1"), new RemoveVoter("c1"));
         assertThat(
                         group("a1", "b1", "c1", "d1", "e1")
-                                .silent("e1", STABLE)
+                                .unresponsive("e1", STABLE)
                                 .ready("f1", STABLE)
                                 .next())
                 .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
@@ -153,57 +161,62 @@ class VoterChangePlannerTest {
 
     /** The voter may return shortly, in which case it must not be replaced. */
     @Test
-    void aNewcomerWaitsUntilAMissingVoterIsDeadOrBack() {
-        Group rebooting = new Group(ABC).silent("c1", SHORT).ready("d1", STABLE);
+    void delaysPromotionWhileVoterIsRecentlyUnresponsive() {
+        Group rebooting = new Group(ABC).unresponsive("c1", SHORT).ready("d1", STABLE);
         assertThat(rebooting.next()).isEmpty();
         assertThat(rebooting.next("c1")).isEmpty();
         assertThat(new Group(ABC).ready("d1", STABLE).next()).containsExactly(new AddVoter("d1"));
-        Group blocked = new Group(ABC).silent("c1", STABLE).ready("d1", STABLE);
+        Group blocked = new Group(ABC).unresponsive("c1", STABLE).ready("d1", STABLE);
         assertThat(blocked.next("c1")).containsExactly(new AddVoter("d1"));
-        Group atOnce = new Group(ABC).autopilot(true, 0, Duration.ZERO);
-        assertThat(atOnce.silent("c1", Duration.ofSeconds(9)).ready("d1", STABLE).next()).isEmpty();
+        Group noStabilization = new Group(ABC).autopilot(true, 0, Duration.ZERO);
+        assertThat(
+                        noStabilization
+                                .unresponsive("c1", Duration.ofSeconds(9))
+                                .ready("d1", STABLE)
+                                .next())
+                .isEmpty();
     }
 
     /** Gossip or Raft alone can be wrong, for example if only one port is blocked. */
     @Test
-    void whoIsHeardByGossipOrRaftIsNotDead() {
-        Group four = group("a1", "b1", "c1", "d1").silent("d1", DELAY);
+    void keepsVoterThatIsAliveInGossipOrRaft() {
+        Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", DELAY);
         assertThat(four.next("d1")).isEmpty();
-        assertThat(next(group("a1", "b1", "c1", "d1").facts(), member("d1", State.FAILED)))
+        assertThat(next(group("a1", "b1", "c1", "d1").planner(), member("d1", State.FAILED)))
                 .isEmpty();
     }
 
     @Test
-    void aDeadVoterGoesByItselfWhereTheOthersNeedAsManyWithoutIt() {
-        assertThat(group("a1", "b1", "c1", "d1").silent("d1", STABLE).next())
+    void removesDeadVoterWhenVoterCountIsEven() {
+        assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", STABLE).next())
                 .containsExactly(new RemoveVoter("d1"));
-        assertThat(group("a1", "b1", "c1", "d1").silent("d1", SHORT).next()).isEmpty();
-        assertThat(new Group(ABC).silent("c1", STABLE).next()).isEmpty();
-        assertThat(group("a1", "b1", "c1", "d1", "e1").silent("e1", STABLE).next()).isEmpty();
+        assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", SHORT).next()).isEmpty();
+        assertThat(new Group(ABC).unresponsive("c1", STABLE).next()).isEmpty();
+        assertThat(group("a1", "b1", "c1", "d1", "e1").unresponsive("e1", STABLE).next()).isEmpty();
     }
 
     /** Either of them may return and be needed for a quorum if more servers fail. */
     @Test
-    void twoDeadVotersOfFiveStay() {
-        Group five = group("a1", "b1", "c1", "d1", "e1").silent("d1", STABLE);
-        assertThat(five.silent("e1", STABLE).next()).isEmpty();
+    void keepsTwoDeadVotersOfFive() {
+        Group five = group("a1", "b1", "c1", "d1", "e1").unresponsive("d1", STABLE);
+        assertThat(five.unresponsive("e1", STABLE).next()).isEmpty();
     }
 
     @Test
-    void aVoterThatIsDeadForTheWholeDelayGoesWithoutReplacement() {
+    void removesDeadVoterAfterDeadServerDelay() {
         Group five = group("a1", "b1", "c1", "d1", "e1");
-        assertThat(five.silent("e1", DELAY.minusMillis(1)).next()).isEmpty();
-        assertThat(five.silent("e1", DELAY).next()).containsExactly(new RemoveVoter("e1"));
+        assertThat(five.unresponsive("e1", DELAY.minusMillis(1)).next()).isEmpty();
+        assertThat(five.unresponsive("e1", DELAY).next()).containsExactly(new RemoveVoter("e1"));
     }
 
     @Test
-    void threeVotersStayThree() {
-        assertThat(new Group(ABC).silent("c1", DELAY).next()).isEmpty();
+    void keepsDeadVoterWhenOnlyThreeVotersExist() {
+        assertThat(new Group(ABC).unresponsive("c1", DELAY).next()).isEmpty();
     }
 
     @Test
-    void neverBelowTheLeastQuorumAndNeverWhenTurnedOff() {
-        Group four = group("a1", "b1", "c1", "d1").silent("d1", DELAY);
+    void respectsMinQuorumAndDisabledCleanup() {
+        Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", DELAY);
         assertThat(four.autopilot(true, 4, STABLE).next()).isEmpty();
         assertThat(four.autopilot(false, 0, STABLE).next()).isEmpty();
         assertThat(four.ready("e1", STABLE).next()).containsExactly(new AddVoter("e1"));
@@ -212,56 +225,56 @@ class VoterChangePlannerTest {
     }
 
     @Test
-    void aWipedServerReplacesWhatItWas() {
-        Group group = new Group(ABC).silent("c1", Duration.ZERO).ready("c2", Duration.ZERO);
+    void wipedServerReplacesItsPreviousRaftId() {
+        Group group = new Group(ABC).unresponsive("c1", Duration.ZERO).ready("c2", Duration.ZERO);
         assertThat(group.next()).containsExactly(new RemoveVoter("c1"), new AddVoter("c2"));
-        Group noQuorum = group.silent("b1", Duration.ZERO);
-        assertThat(next(noQuorum.facts(), member("c2", State.ALIVE))).isEmpty();
+        Group noQuorum = group.unresponsive("b1", Duration.ZERO);
+        assertThat(next(noQuorum.planner(), member("c2", State.ALIVE))).isEmpty();
     }
 
     /** A new leader initially considers all voters responsive. */
     @Test
-    void aWipedServerNeverVotesBesideWhatItWas() {
+    void doesNotPromoteWipedServerWhilePreviousRaftIdIsVoter() {
         var wiped = member("c2", State.ALIVE);
-        assertThat(next(new Group(ABC).ready("c2", STABLE).facts(), wiped)).isEmpty();
-        Group both = group("a1", "b1", "c1", "c2").silent("c1", Duration.ZERO);
-        assertThat(next(both.facts(), wiped)).containsExactly(new RemoveVoter("c1"));
-        assertThat(next(group("a1", "b1", "c2").facts(), wiped)).isEmpty();
+        assertThat(next(new Group(ABC).ready("c2", STABLE).planner(), wiped)).isEmpty();
+        Group both = group("a1", "b1", "c1", "c2").unresponsive("c1", Duration.ZERO);
+        assertThat(next(both.planner(), wiped)).containsExactly(new RemoveVoter("c1"));
+        assertThat(next(group("a1", "b1", "c2").planner(), wiped)).isEmpty();
     }
 
     @Test
-    void whoLeavesVotesNoMoreAndWhoCrashedGoesOn() {
-        assertThat(next(new Group(ABC).leaves("c1").facts(), member("c1", State.LEAVING)))
+    void removesLeavingVoterButKeepsCrashedVoter() {
+        assertThat(next(new Group(ABC).leaves("c1").planner(), member("c1", State.LEAVING)))
                 .containsExactly(new RemoveVoter("c1"));
-        assertThat(new Group(ABC).silent("c1", SHORT).next()).isEmpty();
-        assertThat(next(new Group(ABC).leaves("a1").facts(), member("a1", State.LEAVING)))
+        assertThat(new Group(ABC).unresponsive("c1", SHORT).next()).isEmpty();
+        assertThat(next(new Group(ABC).leaves("a1").planner(), member("a1", State.LEAVING)))
                 .isEmpty();
     }
 
     /** Any gossip member can claim that another member has left. */
     @Test
-    void whoIsSaidToLeaveAndStillAnswersGoesOnVoting() {
+    void keepsResponsiveVoterThatGossipReportsAsLeft() {
         for (State state : List.of(State.LEAVING, State.LEFT)) {
             var gone = member("c1", state);
-            assertThat(next(new Group(ABC).facts(), gone)).isEmpty();
-            assertThat(next(new Group(ABC).silent("c1", Duration.ZERO).facts(), gone))
+            assertThat(next(new Group(ABC).planner(), gone)).isEmpty();
+            assertThat(next(new Group(ABC).unresponsive("c1", Duration.ZERO).planner(), gone))
                     .containsExactly(new RemoveVoter("c1"));
         }
     }
 
     @Test
-    void neverBelowQuorum() {
-        Group group = new Group(ABC).silent("b1", DELAY);
-        assertThat(group.facts().hasQuorumWithout("b1")).isTrue();
-        assertThat(group.facts().hasQuorumWithout("c1")).isFalse();
-        assertThat(group("a1").facts().hasQuorumWithout("a1")).isFalse();
-        assertThat(next(group.facts(), member("c1", State.LEFT), member("b1", State.ALIVE)))
+    void keepsVoterThatIsNeededForQuorum() {
+        Group group = new Group(ABC).unresponsive("b1", DELAY);
+        assertThat(group.planner().hasQuorumWithout("b1")).isTrue();
+        assertThat(group.planner().hasQuorumWithout("c1")).isFalse();
+        assertThat(group("a1").planner().hasQuorumWithout("a1")).isFalse();
+        assertThat(next(group.planner(), member("c1", State.LEFT), member("b1", State.ALIVE)))
                 .isEmpty();
     }
 
     @Test
-    void aLearnerThatHasGoneIsForgotten() {
-        VoterChangePlanner group = group("a1").learner("d1").facts();
+    void removesFailedOrUnknownLearner() {
+        VoterChangePlanner group = group("a1").learner("d1").planner();
         assertThat(next(group, member("d1", State.FAILED)))
                 .containsExactly(new RemoveLearner("d1"));
         assertThat(next(group)).containsExactly(new RemoveLearner("d1"));

@@ -125,7 +125,7 @@ final class FaultCluster implements AutoCloseable {
             life = null;
             Path left = base.resolve(name + "-" + ++lives);
             try {
-                dying.store.leaveBehind(left, powerCut);
+                dying.store.copyCrashImage(left, powerCut);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

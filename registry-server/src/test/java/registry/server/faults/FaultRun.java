@@ -56,8 +56,8 @@ final class FaultRun {
             broken.addAll(cluster.promises.broken());
             broken.addAll(cluster.applied.broken());
             for (ServerIncarnation life : cluster.alive()) {
-                if (life.store.stopped() != 0) {
-                    broken.add("a server stopped itself: " + life.store.stopped());
+                if (life.store.exitCode() != 0) {
+                    broken.add("a server stopped itself: " + life.store.exitCode());
                 }
             }
             String figures =

@@ -28,11 +28,11 @@ final class RaftInvariantChecker {
 
     /** Looks into a question; what it returns is given back with the answer. */
     @Nullable Object asked(byte type, byte[] body) {
-        Wire.reign(type, body).ifPresent(this::reigns);
+        Wire.leadership(type, body).ifPresent(this::reigns);
         return Wire.candidacy(type, body).orElse(null);
     }
 
-    private void reigns(Wire.Reign reign) {
+    private void reigns(Wire.Leadership reign) {
         String known = leaders.putIfAbsent(reign.term(), reign.leader());
         if (known != null && !known.equals(reign.leader())) {
             broken.add(
@@ -42,7 +42,7 @@ final class RaftInvariantChecker {
     }
 
     void answered(String voter, Object asked, byte[] reply) {
-        if (!(asked instanceof Wire.Candidacy candidacy) || !Wire.grants(reply)) {
+        if (!(asked instanceof Wire.Candidacy candidacy) || !Wire.grantsVote(reply)) {
             return;
         }
         Vote vote = new Vote(candidacy.term(), candidacy.candidate());

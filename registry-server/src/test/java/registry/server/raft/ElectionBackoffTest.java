@@ -18,14 +18,14 @@ class ElectionBackoffTest {
     private final long now = System.nanoTime();
 
     @Test
-    void nothingIsLongerThanPlannedAtFirst() {
+    void startsWithoutBackoff() {
         assertThat(electionBackoff.factor(now)).isEqualTo(1);
         electionBackoff.onTimerFired(MILLISECONDS.toNanos(50), now);
         assertThat(electionBackoff.factor(now)).isEqualTo(1);
     }
 
     @Test
-    void eachElectionThatFailsDoublesUpToALimit() {
+    void failedElectionDoublesTimeoutUpToLimit() {
         for (int factor : new int[] {2, 4, 8, 16, 16}) {
             electionBackoff.onElectionFailed(now);
             assertThat(electionBackoff.factor(now)).isEqualTo(factor);
@@ -33,14 +33,14 @@ class ElectionBackoffTest {
     }
 
     @Test
-    void whoIsHeldUpHimselfWaitsLonger() {
+    void lateTimersDoubleTimeoutOnce() {
         electionBackoff.onTimerFired(MILLISECONDS.toNanos(300), now);
         electionBackoff.onTimerFired(MILLISECONDS.toNanos(300), now);
         assertThat(electionBackoff.factor(now)).isEqualTo(2);
     }
 
     @Test
-    void whoMissesOneLeaderAfterTheOtherWaitsLonger() {
+    void termsInQuickSuccessionDoubleTimeout() {
         electionBackoff.onTermStarted(now);
         assertThat(electionBackoff.factor(now)).isEqualTo(1);
         electionBackoff.onTermStarted(now + SECONDS.toNanos(10));
@@ -50,7 +50,7 @@ class ElectionBackoffTest {
     }
 
     @Test
-    void itIsForgottenWhenAllIsQuiet() {
+    void backoffDecaysWithoutFurtherFailures() {
         electionBackoff.onElectionFailed(now);
         electionBackoff.onElectionFailed(now);
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(4))).isEqualTo(4);
@@ -61,15 +61,15 @@ class ElectionBackoffTest {
     }
 
     @Test
-    void theEnginesTimersHaveIt() throws Exception {
+    void appliesBackoffToTimersOfSameNodeOnly() throws Exception {
         var timers = new RaftTimers();
         Timer votes = timers.getVoteTimer(false, "JRaft-VoteTimer-<a>");
-        ranAfterMillis(votes, 1);
-        ranAfterMillis(votes, 1);
+        measureDelayMillis(votes, 1);
+        measureDelayMillis(votes, 1);
         Timer elections = timers.getElectionTimer(false, "JRaft-ElectionTimer-<a>");
-        assertThat(ranAfterMillis(elections, 200)).isGreaterThanOrEqualTo(800);
-        Timer ofAnother = timers.getElectionTimer(false, "JRaft-ElectionTimer-<b>");
-        assertThat(ranAfterMillis(ofAnother, 200)).isLessThan(800);
+        assertThat(measureDelayMillis(elections, 200)).isGreaterThanOrEqualTo(800);
+        Timer otherNodeTimer = timers.getElectionTimer(false, "JRaft-ElectionTimer-<b>");
+        assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800);
     }
 
     /**
@@ -77,22 +77,23 @@ class ElectionBackoffTest {
      * quorum.
      */
     @Test
-    void aLookForTheQuorumThatIsPutOffComesLater() throws Exception {
-        var asked = new AtomicInteger();
-        RaftTimers.setQuorumCheckCondition("<c>", () -> asked.incrementAndGet() == 4);
+    void postponesQuorumCheckUntilConditionHolds() throws Exception {
+        var checks = new AtomicInteger();
+        RaftTimers.setQuorumCheckCondition("<c>", () -> checks.incrementAndGet() == 4);
         try {
-            Timer looks = new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");
-            assertThat(ranAfterMillis(looks, 50)).isGreaterThanOrEqualTo(200);
-            assertThat(asked).hasValue(4);
+            Timer stepDownTimer =
+                    new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");
+            assertThat(measureDelayMillis(stepDownTimer, 50)).isGreaterThanOrEqualTo(200);
+            assertThat(checks).hasValue(4);
         } finally {
             RaftTimers.unregister("<c>");
         }
     }
 
-    private static long ranAfterMillis(Timer timer, long planned) throws Exception {
-        long begun = System.nanoTime();
+    private static long measureDelayMillis(Timer timer, long delayMillis) throws Exception {
+        long startNanos = System.nanoTime();
         var ran = new CompletableFuture<Long>();
-        timer.newTimeout(timeout -> ran.complete(System.nanoTime()), planned, MILLISECONDS);
-        return (ran.get(10, SECONDS) - begun) / 1_000_000;
+        timer.newTimeout(timeout -> ran.complete(System.nanoTime()), delayMillis, MILLISECONDS);
+        return (ran.get(10, SECONDS) - startNanos) / 1_000_000;
     }
 }

@@ -40,15 +40,15 @@ class JraftNodeTest {
     @TempDir Path tmp;
 
     @Test
-    void acknowledgedCommandsAreThereAfterARestart() throws IOException {
+    void acknowledgedCommandsSurviveRestart() throws IOException {
         List<Object> indexes = new ArrayList<>();
         long term;
         try (TestServer server = TestServer.open(tmp)) {
-            term = server.ledger.leadingTerm();
+            term = server.stateMachine.leadingTerm();
             for (int i = 0; i < 100; i++) {
                 indexes.add(server.consensus.propose(RecordingStateMachine.command(i, 10)).join());
             }
-            assertThat(server.ledger.events()).containsExactly("leading 1 after 0");
+            assertThat(server.stateMachine.events()).containsExactly("leading 1 after 0");
             assertThat(server.consensus.members().leaderId())
                     .isEqualTo(server.consensus.stats().get("raft_id"));
         }
@@ -56,9 +56,9 @@ class JraftNodeTest {
                 .isSorted()
                 .doesNotHaveDuplicates();
         try (TestServer server = TestServer.open(tmp)) {
-            assertThat(server.ledger.numbers()).isEqualTo(LongStream.range(0, 100).toArray());
-            assertThat(server.ledger.lastIndex()).isEqualTo(indexes.getLast());
-            assertThat(server.ledger.events())
+            assertThat(server.stateMachine.numbers()).isEqualTo(LongStream.range(0, 100).toArray());
+            assertThat(server.stateMachine.lastIndex()).isEqualTo(indexes.getLast());
+            assertThat(server.stateMachine.events())
                     .containsExactly("leading " + (term + 1) + " after " + indexes.getLast());
             assertThat(
                             (long)
@@ -70,11 +70,11 @@ class JraftNodeTest {
     }
 
     @Test
-    void theTermIsOnDiskBeforeItLeads() throws IOException {
+    void persistsTermAndVoteOfElection() throws IOException {
         long term;
         String raftId;
         try (TestServer server = TestServer.open(tmp)) {
-            term = server.ledger.leadingTerm();
+            term = server.stateMachine.leadingTerm();
             raftId = server.consensus.stats().get("raft_id");
         }
         try (NodeStore store = NodeStore.open(tmp)) {
@@ -85,7 +85,7 @@ class JraftNodeTest {
     }
 
     @Test
-    void aReadIndexOfTheSoleVoterIsImmediate() throws IOException {
+    void readIndexCompletesImmediatelyOnSoleVoter() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
             server.consensus.propose(RecordingStateMachine.command(1, 0)).join();
             assertThat(server.consensus.readIndex()).isCompleted();
@@ -101,21 +101,23 @@ class JraftNodeTest {
     }
 
     @Test
-    void aSnapshotAndTheLogBehindItGiveTheSameState() throws IOException {
+    void restoresStateFromSnapshotAndLog() throws IOException {
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             writeWithTwoSnapshots(server);
             write(server, 1000, 1010);
         }
         try (TestServer server = TestServer.open(tmp, 20_000)) {
-            assertThat(server.ledger.events().getFirst()).startsWith("load ");
-            assertThat(server.ledger.numbers()).isEqualTo(LongStream.range(0, 1010).toArray());
+            assertThat(server.stateMachine.events().getFirst()).startsWith("load ");
+            assertThat(server.stateMachine.numbers())
+                    .isEqualTo(LongStream.range(0, 1010).toArray());
             write(server, 1010, 1020);
-            assertThat(server.ledger.numbers()).isEqualTo(LongStream.range(0, 1020).toArray());
+            assertThat(server.stateMachine.numbers())
+                    .isEqualTo(LongStream.range(0, 1020).toArray());
         }
     }
 
     @Test
-    void aDamagedNewestSnapshotIsReplacedByTheOlderAndItsLog() throws IOException {
+    void fallsBackToOlderSnapshotWhenNewestIsDamaged() throws IOException {
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             writeWithTwoSnapshots(server);
         }
@@ -123,7 +125,8 @@ class JraftNodeTest {
         flipByte(snapshots.getLast());
         for (int start = 0; start < 2; start++) {
             try (TestServer server = TestServer.open(tmp, 20_000)) {
-                assertThat(server.ledger.numbers()).isEqualTo(LongStream.range(0, 1000).toArray());
+                assertThat(server.stateMachine.numbers())
+                        .isEqualTo(LongStream.range(0, 1000).toArray());
             }
         }
         try (TestServer server = TestServer.open(tmp, 20_000)) {
@@ -131,12 +134,13 @@ class JraftNodeTest {
             await().atMost(10, SECONDS).until(() -> !snapshots().contains(snapshots.getFirst()));
         }
         try (TestServer server = TestServer.open(tmp, 20_000)) {
-            assertThat(server.ledger.numbers()).isEqualTo(LongStream.range(0, 2000).toArray());
+            assertThat(server.stateMachine.numbers())
+                    .isEqualTo(LongStream.range(0, 2000).toArray());
         }
     }
 
     @Test
-    void withoutAGoodSnapshotBeforeTheLogNothingStarts() throws IOException {
+    void failsToStartWhenAllSnapshotsAreDamaged() throws IOException {
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             writeWithTwoSnapshots(server);
             await().atMost(10, SECONDS).until(() -> firstLogIndex(server) > 1);
@@ -152,7 +156,7 @@ class JraftNodeTest {
     }
 
     @Test
-    void aLostIdentityIsNotReplaced() throws IOException {
+    void failsToStartWhenRaftIdIsMissing() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
             write(server, 0, 10);
         }
@@ -170,7 +174,7 @@ class JraftNodeTest {
      * Other servers may already have named this Raft ID in a bootstrap vote before a power failure.
      */
     @Test
-    void aServerKeepsTheRaftIdOfItsFirstStart() throws IOException {
+    void persistsRaftIdOnFirstStart() throws IOException {
         String first;
         try (NodeStore store = NodeStore.open(tmp)) {
             first = new RaftStorage(store, tmp, "n1").raftId();
@@ -182,20 +186,20 @@ class JraftNodeTest {
 
     /** The repair of a damaged database needs these backups. */
     @Test
-    void theClusterAndItsServersAreCopied() throws IOException {
+    void backsUpClusterIdAndPeerAddresses() throws IOException {
         try (NodeStore store = NodeStore.open(tmp)) {
-            RaftStorage disk = new RaftStorage(store, tmp, "n1");
-            disk.bind("c1", List.of());
-            disk.saveAddresses(
+            RaftStorage storage = new RaftStorage(store, tmp, "n1");
+            storage.bind("c1", List.of());
+            storage.saveAddresses(
                     new TreeMap<>(Map.of("r2", new InetSocketAddress("10.0.0.2", 8300))));
         }
-        List<RowBackups.Row> copies = new RowBackups(tmp).read();
-        assertThat(RaftStorage.clusterId(copies)).isEqualTo("c1");
-        assertThat(RaftStorage.hasPeers(copies)).contains(true);
+        List<RowBackups.Row> backups = new RowBackups(tmp).read();
+        assertThat(RaftStorage.clusterId(backups)).isEqualTo("c1");
+        assertThat(RaftStorage.hasPeers(backups)).contains(true);
     }
 
     @Test
-    void aMissingEntryOfTheLogIsNamedAndNothingStarts() throws IOException {
+    void failsToStartWhenLogEntryIsMissing() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
             write(server, 0, 10);
         }
@@ -215,7 +219,7 @@ class JraftNodeTest {
     }
 
     @Test
-    void manySmallWritesNeedBoundedSpace() throws IOException {
+    void boundsDiskUsageUnderManySmallWrites() throws IOException {
         try (TestServer server = TestServer.open(tmp, 1 << 20)) {
             write(server, 0, 40_000);
             await().atMost(10, SECONDS).until(() -> firstLogIndex(server) > 20_000);
@@ -229,7 +233,7 @@ class JraftNodeTest {
      * the state.
      */
     @Test
-    void aSmallStateGetsItsSnapshotWhenFewCommandsCome() throws IOException {
+    void snapshotsSmallStateWhenIdle() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
             write(server, 0, 10_000);
             server.consensus.maintain();
@@ -241,13 +245,13 @@ class JraftNodeTest {
         }
         assertThat(snapshots()).hasSize(1);
         try (TestServer server = TestServer.open(tmp)) {
-            assertThat(server.ledger.events().getFirst()).startsWith("load 100");
-            assertThat(server.ledger.numbers()).hasSize(10_010);
+            assertThat(server.stateMachine.events().getFirst()).startsWith("load 100");
+            assertThat(server.stateMachine.numbers()).hasSize(10_010);
         }
     }
 
     @Test
-    void aCloseThatIsWorthItLeavesASnapshot() throws IOException {
+    void snapshotsOnCloseOnlyAboveThreshold() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
             write(server, 0, 10);
         }
@@ -257,37 +261,37 @@ class JraftNodeTest {
         }
         assertThat(snapshots()).hasSize(1);
         try (TestServer server = TestServer.open(tmp)) {
-            assertThat(server.ledger.events().getFirst())
-                    .isEqualTo("load " + server.ledger.lastIndex());
-            assertThat(server.ledger.numbers()).hasSize(5000);
+            assertThat(server.stateMachine.events().getFirst())
+                    .isEqualTo("load " + server.stateMachine.lastIndex());
+            assertThat(server.stateMachine.numbers()).hasSize(5000);
         }
     }
 
     @Test
-    void aFullQueueRefusesAndDrains() throws Exception {
+    void rejectsProposalsUntilFullQueueDrains() throws Exception {
         CountDownLatch gate = new CountDownLatch(1);
-        RecordingStateMachine ledger = new RecordingStateMachine();
+        RecordingStateMachine stateMachine = new RecordingStateMachine();
         try (NodeStore store = NodeStore.open(tmp);
                 JraftNode consensus =
                         SoleVoter.start(
                                 store,
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                new Slow(ledger, gate))) {
+                                new GatedStateMachine(stateMachine, gate))) {
             await().atMost(10, SECONDS).until(consensus::isReadyLeader);
             List<CompletableFuture<Object>> proposals = new ArrayList<>();
             for (int i = 0; i < 6000; i++) {
                 proposals.add(consensus.propose(RecordingStateMachine.command(i, 0)));
             }
-            List<CompletableFuture<Object>> refused =
+            List<CompletableFuture<Object>> rejected =
                     proposals.stream().filter(CompletableFuture::isCompletedExceptionally).toList();
-            assertThat(refused).hasSizeBetween(1000, 6000 - 4000);
-            assertThat(refused)
+            assertThat(rejected).hasSizeBetween(1000, 6000 - 4000);
+            assertThat(rejected)
                     .allSatisfy(future -> assertThat(kind(future)).isEqualTo(Kind.OVERLOADED));
             gate.countDown();
             proposals.stream()
-                    .filter(future -> !refused.contains(future))
+                    .filter(future -> !rejected.contains(future))
                     .forEach(CompletableFuture::join);
-            assertThat(ledger.numbers()).hasSize(6000 - refused.size());
+            assertThat(stateMachine.numbers()).hasSize(6000 - rejected.size());
             consensus.propose(RecordingStateMachine.command(6000, 0)).join();
         }
     }
@@ -296,7 +300,7 @@ class JraftNodeTest {
     void byteLimitHoldsAfterCommandLimitWasExceeded() throws Exception {
         Semaphore permits = new Semaphore(0);
         StateMachine gated =
-                new Slow(new RecordingStateMachine(), new CountDownLatch(0)) {
+                new GatedStateMachine(new RecordingStateMachine(), new CountDownLatch(0)) {
                     @Override
                     public Object apply(long index, byte[] command) {
                         permits.acquireUninterruptibly();
@@ -337,7 +341,7 @@ class JraftNodeTest {
     }
 
     @Test
-    void closingCompletesWhatIsUnderWay() throws IOException {
+    void closeCompletesPendingProposals() throws IOException {
         List<CompletableFuture<Object>> proposals = new ArrayList<>();
         long applied;
         try (TestServer server = TestServer.open(tmp)) {
@@ -345,7 +349,7 @@ class JraftNodeTest {
                 proposals.add(server.consensus.propose(RecordingStateMachine.command(i, 0)));
             }
             server.consensus.close();
-            applied = server.ledger.numbers().length;
+            applied = server.stateMachine.numbers().length;
             assertThat(kind(server.consensus.propose(RecordingStateMachine.command(1, 0))))
                     .isEqualTo(Kind.NO_LEADER);
             assertThat(server.consensus.isReadyLeader()).isFalse();
@@ -365,18 +369,18 @@ class JraftNodeTest {
 
     /** Until then, the leader's state may lack writes that the previous leader acknowledged. */
     @Test
-    void aLeaderIsReadyWhenItHasAppliedWhatItTookOver() throws Exception {
+    void leaderIsReadyOnlyAfterApplyingEarlierTerms() throws Exception {
         try (TestServer server = TestServer.open(tmp)) {
             write(server, 0, 100);
         }
         CountDownLatch gate = new CountDownLatch(1);
-        RecordingStateMachine ledger = new RecordingStateMachine();
+        RecordingStateMachine stateMachine = new RecordingStateMachine();
         try (NodeStore store = NodeStore.open(tmp);
                 JraftNode consensus =
                         SoleVoter.start(
                                 store,
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                new Slow(ledger, gate))) {
+                                new GatedStateMachine(stateMachine, gate))) {
             await().atMost(10, SECONDS).until(consensus::isLeader);
             CompletableFuture<Void> read = consensus.readIndex();
             try {
@@ -387,35 +391,35 @@ class JraftNodeTest {
             }
             await().atMost(10, SECONDS).until(consensus::isReadyLeader);
             consensus.readIndex().join();
-            assertThat(ledger.numbers()).hasSize(100);
+            assertThat(stateMachine.numbers()).hasSize(100);
         }
     }
 
     @Test
-    void whatCannotBeWrittenIsNotAcknowledgedAndTheServerStops() throws Exception {
-        RecordingStateMachine ledger = new RecordingStateMachine();
+    void haltsWithoutAcknowledgingWhenDiskWriteFails() throws Exception {
+        RecordingStateMachine stateMachine = new RecordingStateMachine();
         try (TornStore store = TornStore.open(tmp);
                 JraftNode consensus =
                         SoleVoter.start(
-                                TestServer.disk(store, tmp),
+                                TestServer.soleVoterStorage(store, tmp),
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                ledger,
-                                (why, cause) -> {},
+                                stateMachine,
+                                (reason, cause) -> {},
                                 new RaftListener() {})) {
             await().atMost(10, SECONDS).until(consensus::isReadyLeader);
             consensus.propose(RecordingStateMachine.command(1, 0)).join();
-            store.mood((row, sync) -> {
+            store.setDiskBehavior((row, sync) -> {
                 throw new RocksDBException("no space left");
             });
             CompletableFuture<Object> lost = consensus.propose(RecordingStateMachine.command(2, 0));
-            await().atMost(10, SECONDS).until(() -> store.stopped() == 3);
+            await().atMost(10, SECONDS).until(() -> store.exitCode() == 3);
             assertThat(lost.isDone() && !lost.isCompletedExceptionally()).isFalse();
-            assertThat(ledger.numbers()).containsExactly(1);
+            assertThat(stateMachine.numbers()).containsExactly(1);
         }
     }
 
     @Test
-    void electionsAndCommitsAreReported() throws IOException {
+    void notifiesListenerOfElectionsAndCommits() throws IOException {
         List<String> events = new CopyOnWriteArrayList<>();
         AtomicLong commitNanos = new AtomicLong();
         RaftListener listener =
@@ -439,24 +443,24 @@ class JraftNodeTest {
         try (NodeStore store = NodeStore.open(tmp);
                 JraftNode consensus =
                         SoleVoter.start(
-                                TestServer.disk(store, tmp),
+                                TestServer.soleVoterStorage(store, tmp),
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
                                 new RecordingStateMachine(),
-                                (why, cause) -> {},
+                                (reason, cause) -> {},
                                 listener)) {
             await().atMost(10, SECONDS).until(consensus::isReadyLeader);
-            long begin = System.nanoTime();
+            long startNanos = System.nanoTime();
             consensus.propose(RecordingStateMachine.command(1, 0)).join();
-            assertThat(commitNanos.get()).isBetween(1L, System.nanoTime() - begin);
+            assertThat(commitNanos.get()).isBetween(1L, System.nanoTime() - startNanos);
         }
         assertThat(events).containsExactly("started", "won", "committed");
     }
 
     @Test
-    void aCommandThatCantBeAppliedStopsTheServer() throws IOException {
+    void haltsWhenStateMachineThrows() throws IOException {
         AtomicReference<String> stopped = new AtomicReference<>();
         StateMachine broken =
-                new Slow(new RecordingStateMachine(), new CountDownLatch(0)) {
+                new GatedStateMachine(new RecordingStateMachine(), new CountDownLatch(0)) {
                     @Override
                     public Object apply(long index, byte[] command) {
                         if (ByteBuffer.wrap(command).getLong() == 2) {
@@ -468,12 +472,12 @@ class JraftNodeTest {
         try (NodeStore store = NodeStore.open(tmp);
                 JraftNode consensus =
                         SoleVoter.start(
-                                TestServer.disk(store, tmp),
+                                TestServer.soleVoterStorage(store, tmp),
                                 TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
                                 broken,
-                                (why, cause) ->
+                                (reason, cause) ->
                                         stopped.compareAndSet(
-                                                null, why + ": " + cause.getMessage()),
+                                                null, reason + ": " + cause.getMessage()),
                                 new RaftListener() {})) {
             await().atMost(10, SECONDS).until(consensus::isReadyLeader);
             Object index = consensus.propose(RecordingStateMachine.command(1, 0)).join();
@@ -486,7 +490,7 @@ class JraftNodeTest {
     }
 
     @Test
-    void aWipedServerIsAnotherOne() throws IOException {
+    void wipedServerGetsNewRaftId() throws IOException {
         String first;
         try (TestServer server = TestServer.open(tmp.resolve("a"))) {
             first = server.consensus.stats().get("raft_id");
@@ -500,7 +504,7 @@ class JraftNodeTest {
     }
 
     @Test
-    void onlyWhatNeverEnteredTheLogIsToldAsSuch() {
+    void reportsUnknownOutcomeUnlessCommandNeverEnteredLog() {
         assertThat(Proposal.toApiException(new Status(RaftError.EPERM, "Is not leader.")).kind())
                 .isEqualTo(Kind.NO_LEADER);
         assertThat(
@@ -519,12 +523,12 @@ class JraftNodeTest {
     }
 
     /** A state machine that blocks in {@code apply} until the gate opens. */
-    private static class Slow implements StateMachine {
-        private final RecordingStateMachine ledger;
+    private static class GatedStateMachine implements StateMachine {
+        private final RecordingStateMachine stateMachine;
         private final CountDownLatch gate;
 
-        Slow(RecordingStateMachine ledger, CountDownLatch gate) {
-            this.ledger = ledger;
+        GatedStateMachine(RecordingStateMachine stateMachine, CountDownLatch gate) {
+            this.stateMachine = stateMachine;
             this.gate = gate;
         }
 
@@ -535,27 +539,27 @@ class JraftNodeTest {
             } catch (InterruptedException e) {
                 throw new IllegalStateException(e);
             }
-            return ledger.apply(index, command);
+            return stateMachine.apply(index, command);
         }
 
         @Override
         public Snapshot snapshot() {
-            return ledger.snapshot();
+            return stateMachine.snapshot();
         }
 
         @Override
         public void load(java.io.InputStream in) throws IOException {
-            ledger.load(in);
+            stateMachine.load(in);
         }
 
         @Override
         public void onLeadershipAcquired(long term) {
-            ledger.onLeadershipAcquired(term);
+            stateMachine.onLeadershipAcquired(term);
         }
 
         @Override
         public void onLeadershipLost() {
-            ledger.onLeadershipLost();
+            stateMachine.onLeadershipLost();
         }
     }
 

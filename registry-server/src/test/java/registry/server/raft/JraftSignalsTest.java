@@ -11,7 +11,7 @@ class JraftSignalsTest {
      * files into its working directory.
      */
     @Test
-    void theEngineLeavesSigusr2Alone() throws ReflectiveOperationException {
+    void loadingJraftDoesNotReplaceSigusr2Handler() throws ReflectiveOperationException {
         JraftOptions.load();
 
         Object installed = SignalHandler.replace("USR2", null);

@@ -19,7 +19,7 @@ final class JraftStateMachineTest {
      * An uncaught exception would stop all further entries from being applied.
      */
     @Test
-    void whoHasLostTheLeadMeanwhileGoesOn() {
+    void toleratesLeadershipLossDuringLeaderStart() {
         var machine =
                 new JraftStateMachine(
                         new Recording(),
@@ -28,7 +28,7 @@ final class JraftStateMachineTest {
                         () -> {
                             throw new IllegalStateException("Not leader");
                         },
-                        (why, cause) -> calls.add(why),
+                        (reason, cause) -> calls.add(reason),
                         new RaftListener() {});
         machine.onLeaderStart(3);
         assertThat(machine.isSoleVoter()).isFalse();
@@ -37,14 +37,14 @@ final class JraftStateMachineTest {
 
     /** JRaft is unusable after a failed write, and reports that only through {@code onError}. */
     @Test
-    void anEngineThatFailedStopsTheServer() {
+    void haltsWhenJraftReportsError() {
         var machine =
                 new JraftStateMachine(
                         new Recording(),
                         Runnable::run,
                         new SnapshotPolicy(1_000, () -> {}),
                         () -> 1,
-                        (why, cause) -> calls.add(why),
+                        (reason, cause) -> calls.add(reason),
                         new RaftListener() {});
         machine.onError(
                 new RaftException(

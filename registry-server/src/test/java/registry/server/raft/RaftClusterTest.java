@@ -38,7 +38,7 @@ import registry.server.storage.TornStore;
 /** Tests a cluster of three servers in one process, with real connections and databases. */
 @Execution(ExecutionMode.CONCURRENT)
 class RaftClusterTest {
-    private static final int TRIES = 10;
+    private static final int MAX_ATTEMPTS = 10;
 
     @TempDir Path tmp;
 
@@ -47,11 +47,11 @@ class RaftClusterTest {
     private int raftMultiplier = 5;
 
     @BeforeEach
-    void found() throws IOException {
-        found(List.of("n1", "n2", "n3"));
+    void bootstrap() throws IOException {
+        bootstrap(List.of("n1", "n2", "n3"));
     }
 
-    private void found(List<String> names) throws IOException {
+    private void bootstrap(List<String> names) throws IOException {
         for (String name : names) {
             members.put(name, new Member(name));
         }
@@ -67,12 +67,12 @@ class RaftClusterTest {
     }
 
     @Test
-    void allApplyTheSameInTheSameOrder() {
+    void allServersApplySameCommandsInOrder() {
         Member leader = leader();
         write(leader, 0, 2000);
         for (Member member : members.values()) {
-            await().atMost(20, SECONDS).until(() -> member.ledger.numbers().length == 2000);
-            assertThat(member.ledger.numbers()).isEqualTo(leader.ledger.numbers());
+            await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 2000);
+            assertThat(member.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
         }
         await().atMost(20, SECONDS)
                 .untilAsserted(() -> {
@@ -97,8 +97,8 @@ class RaftClusterTest {
                 members.values().stream().filter(member -> member != oldLeader).toList();
 
         // Holding the monitor of a state machine blocks its apply method.
-        synchronized (followers.getFirst().ledger) {
-            synchronized (followers.getLast().ledger) {
+        synchronized (followers.getFirst().stateMachine) {
+            synchronized (followers.getLast().stateMachine) {
                 write(oldLeader, 0, 1);
                 oldLeader.stop();
                 Member newLeader =
@@ -121,7 +121,7 @@ class RaftClusterTest {
     }
 
     @Test
-    void theLeaderReportsWhenItsQuorumAnswered() {
+    void leaderReportsLastQuorumContact() {
         await().atMost(20, SECONDS)
                 .until(() ->
                         members.values().stream().anyMatch(leader -> leader.quorumMillis >= 0));
@@ -130,11 +130,11 @@ class RaftClusterTest {
 
     /** The election timeout is one minute here, so the first election must not wait for it. */
     @Test
-    void aNewClusterElectsItsFirstLeaderAtOnce() throws IOException {
+    void newClusterElectsLeaderWithoutElectionTimeout() throws IOException {
         close();
         members.clear();
         raftMultiplier = 600;
-        found(List.of("m1", "m2", "m3"));
+        bootstrap(List.of("m1", "m2", "m3"));
 
         await().atMost(30, SECONDS)
                 .until(() ->
@@ -143,13 +143,13 @@ class RaftClusterTest {
     }
 
     @Test
-    void aFollowerReadsWhatWasAcknowledgedBefore() {
+    void followerSeesAcknowledgedWritesAfterReadIndex() {
         Member leader = leader();
         Member follower = others(leader).getFirst();
         for (int i = 0; i < 50; i++) {
             write(leader, i, i + 1);
             read(follower);
-            assertThat(follower.ledger.numbers()).hasSizeGreaterThanOrEqualTo(i + 1);
+            assertThat(follower.stateMachine.numbers()).hasSizeGreaterThanOrEqualTo(i + 1);
         }
         await().atMost(20, SECONDS)
                 .until(() ->
@@ -162,7 +162,7 @@ class RaftClusterTest {
     }
 
     @Test
-    void theOthersGoOnWhenTheLeaderStopsAndItCatchesUp() throws IOException {
+    void failsOverAndRestartedLeaderCatchesUp() throws IOException {
         Member first = leader();
         write(first, 0, 500);
         first.stop();
@@ -170,14 +170,14 @@ class RaftClusterTest {
         write(second, 500, 1000);
         first.open();
         first.start(List.of());
-        await().atMost(20, SECONDS).until(() -> first.ledger.numbers().length == 1000);
-        assertThat(first.ledger.numbers()).isEqualTo(second.ledger.numbers());
-        assertThat(Arrays.stream(second.ledger.numbers()).sorted().toArray())
+        await().atMost(20, SECONDS).until(() -> first.stateMachine.numbers().length == 1000);
+        assertThat(first.stateMachine.numbers()).isEqualTo(second.stateMachine.numbers());
+        assertThat(Arrays.stream(second.stateMachine.numbers()).sorted().toArray())
                 .isEqualTo(LongStream.range(0, 1000).toArray());
     }
 
     @Test
-    void whoIsTooFarBehindGetsASnapshot() throws IOException {
+    void laggingFollowerInstallsSnapshot() throws IOException {
         Member leader = leader();
         Member behind = others(leader).getFirst();
         write(leader, 0, 100);
@@ -194,18 +194,18 @@ class RaftClusterTest {
                 .until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 200);
         behind.open();
         behind.start(List.of());
-        await().atMost(20, SECONDS).until(() -> behind.ledger.numbers().length == 3100);
-        assertThat(behind.ledger.numbers()).isEqualTo(leader.ledger.numbers());
-        assertThat(behind.ledger.events()).anyMatch(event -> event.startsWith("load "));
+        await().atMost(20, SECONDS).until(() -> behind.stateMachine.numbers().length == 3100);
+        assertThat(behind.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
+        assertThat(behind.stateMachine.events()).anyMatch(event -> event.startsWith("load "));
         write(leader, 3100, 3200);
         behind.stop();
         behind.open();
         behind.start(List.of());
-        await().atMost(20, SECONDS).until(() -> behind.ledger.numbers().length == 3200);
+        await().atMost(20, SECONDS).until(() -> behind.stateMachine.numbers().length == 3200);
     }
 
     @Test
-    void aLeaderThatHearsNobodyIsNoneAnyMore() {
+    void isolatedLeaderStepsDown() {
         Member first = leader();
         write(first, 0, 100);
         first.transport.close();
@@ -223,24 +223,24 @@ class RaftClusterTest {
      * catch up quickly, and commits would wait for that voter.
      */
     @Test
-    void aNewcomerIsReadyForItsVoteWhenItHasCaughtUp() throws Exception {
+    void learnerIsReadyForPromotionAfterCatchingUp() throws Exception {
         Member leader = leader();
         for (int from = 0; from < 3000; from += 500) {
             write(leader, from, from + 500);
         }
         await().atMost(20, SECONDS)
                 .until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 500);
-        Member newcomer = new Member("n4");
-        members.put("n4", newcomer);
+        Member joiner = new Member("n4");
+        members.put("n4", joiner);
         CountDownLatch gate = new CountDownLatch(1);
-        newcomer.ledger.beforeLoad(() -> pass(gate));
-        newcomer.start(List.of());
-        change(newcomer.raftId, false);
+        joiner.stateMachine.beforeLoad(() -> awaitGate(gate));
+        joiner.start(List.of());
+        change(joiner.raftId, false);
         await().atMost(20, SECONDS)
                 .until(() ->
                         leader().consensus.members().progress(peer -> peer).stream()
                                 .anyMatch(followerProgress ->
-                                        followerProgress.raftId().equals(newcomer.raftId)
+                                        followerProgress.raftId().equals(joiner.raftId)
                                                 && followerProgress.responsive()));
         try {
             assertThat(leader().consensus.members().readyLearners()).isEmpty();
@@ -248,12 +248,11 @@ class RaftClusterTest {
             gate.countDown();
         }
         await().atMost(20, SECONDS)
-                .until(() ->
-                        leader().consensus.members().readyLearners().contains(newcomer.raftId));
-        change(newcomer.raftId, true);
+                .until(() -> leader().consensus.members().readyLearners().contains(joiner.raftId));
+        change(joiner.raftId, true);
         await().atMost(20, SECONDS)
-                .until(() -> leader().consensus.members().aliveVoters().contains(newcomer.raftId));
-        await().atMost(20, SECONDS).until(() -> newcomer.ledger.numbers().length == 3000);
+                .until(() -> leader().consensus.members().aliveVoters().contains(joiner.raftId));
+        await().atMost(20, SECONDS).until(() -> joiner.stateMachine.numbers().length == 3000);
     }
 
     /**
@@ -262,29 +261,29 @@ class RaftClusterTest {
     private void change(String raftId, boolean voter) {
         await().atMost(60, SECONDS)
                 .until(() -> {
-                    JraftNode by = leader().consensus;
+                    JraftNode leaderNode = leader().consensus;
                     try {
                         if (!voter) {
-                            by.members().change(new MemberChange.AddLearner(raftId));
+                            leaderNode.members().change(new MemberChange.AddLearner(raftId));
                             return true;
                         }
-                        if (has(by, raftId, false)) {
-                            by.members().change(new MemberChange.RemoveLearner(raftId));
+                        if (hasPeer(leaderNode, raftId, false)) {
+                            leaderNode.members().change(new MemberChange.RemoveLearner(raftId));
                         }
-                        by.members().change(new MemberChange.AddVoter(raftId));
+                        leaderNode.members().change(new MemberChange.AddVoter(raftId));
                         return true;
                     } catch (ApiException maybeDone) {
-                        return has(by, raftId, voter);
+                        return hasPeer(leaderNode, raftId, voter);
                     }
                 });
     }
 
-    private static boolean has(JraftNode group, String raftId, boolean voter) {
+    private static boolean hasPeer(JraftNode group, String raftId, boolean voter) {
         return group.members().peers().stream()
                 .anyMatch(peer -> peer.id().equals(raftId) && peer.voter() == voter);
     }
 
-    private static void pass(CountDownLatch gate) {
+    private static void awaitGate(CountDownLatch gate) {
         try {
             gate.await();
         } catch (InterruptedException e) {
@@ -297,10 +296,10 @@ class RaftClusterTest {
      * wait for the timeout.
      */
     @Test
-    void aChangeOfMembersThatCannotBeIsRefusedAtOnce() {
+    void rejectsInvalidMembershipChangeImmediately() {
         Member leader = leader();
         Member follower = others(leader).getFirst();
-        long begin = System.nanoTime();
+        long startNanos = System.nanoTime();
         for (MemberChange change :
                 List.of(
                         new MemberChange.AddVoter(follower.raftId),
@@ -316,41 +315,41 @@ class RaftClusterTest {
                                 .change(new MemberChange.RemoveVoter(leader.raftId)))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("Not leader");
-        assertThat(System.nanoTime() - begin).isLessThan(SECONDS.toNanos(5));
+        assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(5));
         write(leader, 0, 10);
     }
 
     /** A vote that is not on disk could be cast a second time after a restart. */
     @Test
-    void whoCannotRememberItsVoteStopsAndGivesNone() {
+    void haltsWithoutVotingWhenVoteCannotBePersisted() {
         Member leader = leader();
         write(leader, 0, 10);
         Member full = others(leader).getFirst();
         Member good = others(leader).getLast();
-        full.store.mood((row, sync) -> {
+        full.store.setDiskBehavior((row, sync) -> {
             if ("ballot".equals(row)) {
                 throw new RocksDBException("no space left");
             }
             return sync;
         });
         leader.stop();
-        await().atMost(20, SECONDS).until(() -> full.store.stopped() == 3);
+        await().atMost(20, SECONDS).until(() -> full.store.exitCode() == 3);
         await().during(2, SECONDS)
                 .atMost(5, SECONDS)
                 .until(() -> !good.consensus.isLeader() && !full.consensus.isLeader());
     }
 
     @Test
-    void aFollowerThatCannotWriteStopsAndTheOthersGoOn() {
+    void clusterContinuesWhenFollowerHaltsOnFullDisk() {
         Member leader = leader();
         Member full = others(leader).getFirst();
-        full.store.mood((row, sync) -> {
+        full.store.setDiskBehavior((row, sync) -> {
             throw new RocksDBException("no space left");
         });
         write(leader, 0, 100);
-        await().atMost(20, SECONDS).until(() -> full.store.stopped() == 3);
+        await().atMost(20, SECONDS).until(() -> full.store.exitCode() == 3);
         write(leader, 100, 200);
-        assertThat(full.ledger.numbers()).isEmpty();
+        assertThat(full.stateMachine.numbers()).isEmpty();
     }
 
     /**
@@ -359,7 +358,7 @@ class RaftClusterTest {
      * sequentially.
      */
     @Test
-    void aSlowDiskIsNoDeadServer() throws IOException {
+    void slowFollowerDisksDoNotCauseElection() throws IOException {
         raftMultiplier = 15;
         for (Member member : members.values()) {
             member.stop();
@@ -368,11 +367,11 @@ class RaftClusterTest {
         }
         Member leader = leader();
         write(leader, 0, 1);
-        long term = leader.ledger.leadingTerm();
+        long term = leader.stateMachine.leadingTerm();
         for (Member other : others(leader)) {
-            await().atMost(10, SECONDS).until(() -> other.ledger.numbers().length == 1);
+            await().atMost(10, SECONDS).until(() -> other.stateMachine.numbers().length == 1);
             var once = new AtomicBoolean();
-            other.store.mood((row, sync) -> {
+            other.store.setDiskBehavior((row, sync) -> {
                 if (once.compareAndSet(false, true)) {
                     LockSupport.parkNanos(SECONDS.toNanos(5));
                 }
@@ -384,7 +383,7 @@ class RaftClusterTest {
             proposals.add(leader.consensus.propose(RecordingStateMachine.command(i, 400_000)));
         }
         proposals.forEach(proposal -> proposal.orTimeout(30, SECONDS).join());
-        assertThat(leader.ledger.leadingTerm()).isEqualTo(term);
+        assertThat(leader.stateMachine.leadingTerm()).isEqualTo(term);
     }
 
     /**
@@ -392,11 +391,11 @@ class RaftClusterTest {
      * limited in bytes.
      */
     @Test
-    void manyLargeCommandsGetThrough() {
+    void replicatesLargeCommandsUpToSizeLimit() {
         Member leader = leader();
         write(leader, 0, 16, (2 << 20) - 1024);
         for (Member member : members.values()) {
-            await().atMost(20, SECONDS).until(() -> member.ledger.numbers().length == 16);
+            await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 16);
         }
         write(leader, 16, 17, RaftConnections.MAX_COMMAND_BYTES - Long.BYTES);
         assertThat(
@@ -405,7 +404,7 @@ class RaftClusterTest {
                                         17, RaftConnections.MAX_COMMAND_BYTES)))
                 .isCompletedExceptionally();
         for (Member member : members.values()) {
-            await().atMost(20, SECONDS).until(() -> member.ledger.numbers().length == 17);
+            await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 17);
         }
     }
 
@@ -433,24 +432,24 @@ class RaftClusterTest {
      * Writes each number exactly once, in order, and retries on the new leader if leadership
      * changes. That can happen on a host with little CPU.
      */
-    private void write(Member leader, int from, int to, int ballast) {
-        Member through = leader;
+    private void write(Member leader, int from, int to, int paddingBytes) {
+        Member target = leader;
         List<Integer> missing = IntStream.range(from, to).boxed().toList();
-        for (int tries = 0; tries < TRIES; tries++) {
-            Member now = through;
+        for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+            Member current = target;
             List<CompletableFuture<Object>> proposals =
                     missing.stream()
                             .map(number ->
-                                    now.consensus.propose(
-                                            RecordingStateMachine.command(number, ballast)))
+                                    current.consensus.propose(
+                                            RecordingStateMachine.command(number, paddingBytes)))
                             .toList();
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
             }
             // A ready leader has applied all entries of earlier terms, so the missing numbers will
             // never be applied.
-            through = leader();
-            long[] written = through.ledger.numbers();
+            target = leader();
+            long[] written = target.stateMachine.numbers();
             missing =
                     missing.stream()
                             .filter(number -> LongStream.of(written).noneMatch(n -> n == number))
@@ -464,21 +463,21 @@ class RaftClusterTest {
             proposal.orTimeout(30, SECONDS).join();
             return true;
         } catch (CompletionException e) {
-            if (e.getCause() instanceof ApiException refused
-                    && (refused.kind() == ApiException.Kind.NO_LEADER
-                            || refused.kind() == ApiException.Kind.UNKNOWN)) {
+            if (e.getCause() instanceof ApiException error
+                    && (error.kind() == ApiException.Kind.NO_LEADER
+                            || error.kind() == ApiException.Kind.UNKNOWN)) {
                 return false;
             }
             throw e;
         }
     }
 
-    private static void read(Member of) {
+    private static void read(Member member) {
         await().atMost(20, SECONDS)
                 .until(() ->
-                        of.consensus
+                        member.consensus
                                 .readIndex()
-                                .handle((done, refused) -> refused == null)
+                                .handle((done, error) -> error == null)
                                 .get(10, SECONDS));
     }
 
@@ -488,36 +487,36 @@ class RaftClusterTest {
         private TornStore store;
         private Transport transport;
         private JraftNode consensus;
-        private RecordingStateMachine ledger = new RecordingStateMachine();
+        private RecordingStateMachine stateMachine = new RecordingStateMachine();
         private volatile boolean running;
         private volatile long quorumMillis = -1;
 
         Member(String name) throws IOException {
             dir = tmp.resolve(name);
             open();
-            RaftStorage disk = new RaftStorage(store, dir, name);
-            disk.bind("c1", List.of());
-            raftId = disk.raftId();
+            RaftStorage storage = new RaftStorage(store, dir, name);
+            storage.bind("c1", List.of());
+            raftId = storage.raftId();
         }
 
         void open() throws IOException {
             store = TornStore.open(dir);
         }
 
-        void start(List<String> founders) throws IOException {
+        void start(List<String> initialVoters) throws IOException {
             ServerConfig config = TestServer.config(dir, 40_000, raftMultiplier);
-            RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
-            if (!founders.isEmpty()) {
-                disk.bind("c1", founders);
+            RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+            if (!initialVoters.isEmpty()) {
+                storage.bind("c1", initialVoters);
             }
             transport = new Transport(() -> "c1", null);
             consensus =
                     new JraftNode(
-                            disk,
+                            storage,
                             config,
-                            ledger,
-                            (why, cause) -> {
-                                throw new AssertionError(why, cause);
+                            stateMachine,
+                            (reason, cause) -> {
+                                throw new AssertionError(reason, cause);
                             },
                             transport,
                             addresses::get,
@@ -534,7 +533,7 @@ class RaftClusterTest {
         void stop() {
             if (running) {
                 running = false;
-                ledger = new RecordingStateMachine();
+                stateMachine = new RecordingStateMachine();
                 consensus.close();
                 transport.close();
                 store.close();

@@ -40,7 +40,7 @@ import registry.server.storage.NodeStore;
 class RaftConnectionsTest {
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress("127.0.0.1", 0);
 
-    private static final TimeoutNowRequest QUESTION =
+    private static final TimeoutNowRequest REQUEST =
             TimeoutNowRequest.newBuilder()
                     .setGroupId("registry")
                     .setServerId("me:1")
@@ -49,33 +49,33 @@ class RaftConnectionsTest {
                     .build();
 
     private final Transport peer = new Transport(() -> "c1", null);
-    private final Transport own = new Transport(() -> "c1", null);
+    private final Transport local = new Transport(() -> "c1", null);
     private RaftConnections connections;
     private InetSocketAddress address;
-    private InetSocketAddress ownAddress;
+    private InetSocketAddress localAddress;
 
     @BeforeEach
     void connect() throws IOException {
-        peer.serve(silent("peer"));
+        peer.serve(unresponsiveProtocol("peer"));
         address = peer.listen(new InetSocketAddress("127.0.0.1", 0));
-        connections = new RaftConnections("me", 1, own, this::address);
-        ownAddress = own.listen(LOOPBACK);
+        connections = new RaftConnections("me", 1, local, this::address);
+        localAddress = local.listen(LOOPBACK);
         connections.connectOnly(Set.of("peer"));
         await().atMost(5, SECONDS).until(() -> connections.isConnected("peer"));
     }
 
     private @Nullable InetSocketAddress address(String id) {
-        return id.equals("peer") ? address : id.equals("me") ? ownAddress : null;
+        return id.equals("peer") ? address : id.equals("me") ? localAddress : null;
     }
 
     @AfterEach
     void close() {
         connections.close();
-        own.close();
+        local.close();
         peer.close();
     }
 
-    private static Protocol silent(String self) {
+    private static Protocol unresponsiveProtocol(String self) {
         return new Protocol(
                 RaftConnections.PROTOCOL_ID,
                 self,
@@ -91,40 +91,40 @@ class RaftConnectionsTest {
      * server.
      */
     @Test
-    void withoutALinkACallFailsAtOnce() {
-        long begin = System.nanoTime();
+    void callFailsImmediatelyWithoutConnection() {
+        long startNanos = System.nanoTime();
         assertThat(connections.isConnected("elsewhere")).isFalse();
-        assertThatThrownBy(() -> ask("elsewhere")).isInstanceOf(RemotingException.class);
-        assertThat(System.nanoTime() - begin).isLessThan(SECONDS.toNanos(30));
+        assertThatThrownBy(() -> call("elsewhere")).isInstanceOf(RemotingException.class);
+        assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(30));
     }
 
     @Test
-    void whatIsUnderWayEndsWhenAMemberIsMetNoMore() throws Exception {
-        CompletableFuture<Object> reply = ask("peer");
+    void pendingCallFailsWhenPeerIsRemoved() throws Exception {
+        CompletableFuture<Object> reply = call("peer");
         assertThat(reply).isNotDone();
         connections.connectOnly(Set.of());
         await().atMost(2, SECONDS).until(reply::isCompletedExceptionally);
     }
 
     @Test
-    void whatIsUnderWayEndsWhenTheServerStops() throws Exception {
-        CompletableFuture<Object> reply = ask("peer");
+    void pendingCallFailsOnClose() throws Exception {
+        CompletableFuture<Object> reply = call("peer");
         assertThat(reply).isNotDone();
         connections.close();
         await().atMost(2, SECONDS).until(reply::isCompletedExceptionally);
     }
 
     @Test
-    void othersLearnThatAServerLeavesUntilItIsBack() {
+    void tracksLeavingPeerUntilItReconnects() {
         try (var other = new Transport(() -> "c1", null);
-                var back = new Transport(() -> "c1", null)) {
-            var theirs = new RaftConnections("other", 1, other, this::address);
-            theirs.connectOnly(Set.of("me"));
-            await().until(() -> theirs.isConnected("me"));
-            theirs.announceLeave();
+                var restarted = new Transport(() -> "c1", null)) {
+            var otherConnections = new RaftConnections("other", 1, other, this::address);
+            otherConnections.connectOnly(Set.of("me"));
+            await().until(() -> otherConnections.isConnected("me"));
+            otherConnections.announceLeave();
             await().until(() -> connections.leaving().equals(Set.of("other")));
-            theirs.close();
-            var next = new RaftConnections("other", 1, back, this::address);
+            otherConnections.close();
+            var next = new RaftConnections("other", 1, restarted, this::address);
             next.connectOnly(Set.of("me"));
             await().until(() -> connections.leaving().isEmpty());
             next.close();
@@ -133,18 +133,18 @@ class RaftConnectionsTest {
 
     /** A failed request or a lost connection must not hold back the responses to later requests. */
     @Test
-    void aFollowerAnswersOnThoughARequestFailed(@TempDir Path dir) throws Exception {
+    void followerKeepsRespondingAfterFailedRequest(@TempDir Path dir) throws Exception {
         try (var transport = new Transport(() -> "c1", null);
                 NodeStore store = NodeStore.open(dir)) {
             ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES);
-            RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
-            disk.bind("c1", List.of(disk.raftId(), "peer"));
+            RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+            storage.bind("c1", List.of(storage.raftId(), "peer"));
             InetSocketAddress at = transport.listen(LOOPBACK);
             AppendEntriesRequest probe =
                     AppendEntriesRequest.newBuilder()
                             .setGroupId("registry")
                             .setServerId("peer:1")
-                            .setPeerId(disk.raftId() + ":1")
+                            .setPeerId(storage.raftId() + ":1")
                             .setTerm(1_000)
                             .setPrevLogTerm(0)
                             .setPrevLogIndex(0)
@@ -161,14 +161,15 @@ class RaftConnectionsTest {
                             .build();
             try (JraftNode follower =
                     new JraftNode(
-                            disk,
+                            storage,
                             config,
                             new RecordingStateMachine(),
-                            disk::halt,
+                            storage::halt,
                             transport,
                             this::address,
                             new RaftListener() {})) {
-                PeerDialer leader = peer.dial(disk.raftId(), silent("peer"), () -> at, 100);
+                PeerDialer leader =
+                        peer.dial(storage.raftId(), unresponsiveProtocol("peer"), () -> at, 100);
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
                 assertThat(send(leader, broken)).isInstanceOf(ErrorResponse.class);
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
@@ -190,11 +191,11 @@ class RaftConnectionsTest {
                         .get(30, SECONDS));
     }
 
-    private CompletableFuture<Object> ask(String raftId) throws RemotingException {
+    private CompletableFuture<Object> call(String raftId) throws RemotingException {
         CompletableFuture<Object> reply = new CompletableFuture<>();
         connections.call(
                 raftId,
-                QUESTION,
+                REQUEST,
                 new InvokeCallback() {
                     @Override
                     public void complete(@Nullable Object result, @Nullable Throwable error) {

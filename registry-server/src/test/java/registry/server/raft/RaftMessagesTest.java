@@ -26,7 +26,7 @@ class RaftMessagesTest {
      * upgrade.
      */
     @Test
-    void eachMessageHasItsNumberForGood() {
+    void messageTypeNumbersAreStable() {
         List<Message> byNumber =
                 List.of(
                         ErrorResponse.getDefaultInstance(),

@@ -22,8 +22,8 @@ final class RecordingStateMachine implements StateMachine {
     private final List<String> events = new ArrayList<>();
 
     /** Returns a command that consists of a number followed by padding. */
-    static byte[] command(long number, int ballast) {
-        return ByteBuffer.allocate(Long.BYTES + ballast).putLong(number).array();
+    static byte[] command(long number, int paddingBytes) {
+        return ByteBuffer.allocate(Long.BYTES + paddingBytes).putLong(number).array();
     }
 
     @Override
@@ -41,13 +41,13 @@ final class RecordingStateMachine implements StateMachine {
 
     @Override
     public synchronized Snapshot snapshot() {
-        long[] kept = Arrays.copyOf(numbers, count);
+        long[] copy = Arrays.copyOf(numbers, count);
         long index = lastIndex;
         return out -> {
             DataOutputStream data = new DataOutputStream(out);
             data.writeLong(index);
-            data.writeInt(kept.length);
-            for (long number : kept) {
+            data.writeInt(copy.length);
+            for (long number : copy) {
                 data.writeLong(number);
             }
         };
@@ -86,8 +86,8 @@ final class RecordingStateMachine implements StateMachine {
     }
 
     /** Sets an action that runs before a snapshot is loaded. The action may block. */
-    void beforeLoad(Runnable what) {
-        beforeLoad = what;
+    void beforeLoad(Runnable action) {
+        beforeLoad = action;
     }
 
     synchronized long[] numbers() {

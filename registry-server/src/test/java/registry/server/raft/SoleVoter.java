@@ -15,21 +15,22 @@ public final class SoleVoter {
     /** Starts a sole voter without waiting for it to become the leader. */
     public static JraftNode start(NodeStore store, ServerConfig config, StateMachine stateMachine)
             throws IOException {
-        RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
-        if (disk.clusterId().isEmpty()) {
-            disk.bind(UUID.randomUUID().toString(), List.of(disk.raftId()));
+        RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
+        if (storage.clusterId().isEmpty()) {
+            storage.bind(UUID.randomUUID().toString(), List.of(storage.raftId()));
         }
-        return start(disk, config, stateMachine, disk::halt, new RaftListener() {});
+        return start(storage, config, stateMachine, storage::halt, new RaftListener() {});
     }
 
     static JraftNode start(
-            RaftStorage disk,
+            RaftStorage storage,
             ServerConfig config,
             StateMachine stateMachine,
-            BiConsumer<String, Throwable> fatal,
+            BiConsumer<String, Throwable> onFatalError,
             RaftListener listener)
             throws IOException {
-        var closed = new Transport(disk::clusterId, null);
-        return new JraftNode(disk, config, stateMachine, fatal, closed, raftId -> null, listener);
+        var closed = new Transport(storage::clusterId, null);
+        return new JraftNode(
+                storage, config, stateMachine, onFatalError, closed, raftId -> null, listener);
     }
 }

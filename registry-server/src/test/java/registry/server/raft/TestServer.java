@@ -14,14 +14,14 @@ import registry.server.storage.NodeStore;
 final class TestServer implements AutoCloseable {
     static final long SNAPSHOT_BYTES = 16 << 20;
 
-    final RecordingStateMachine ledger;
+    final RecordingStateMachine stateMachine;
     final JraftNode consensus;
     private final NodeStore store;
 
-    private TestServer(NodeStore store, JraftNode consensus, RecordingStateMachine ledger) {
+    private TestServer(NodeStore store, JraftNode consensus, RecordingStateMachine stateMachine) {
         this.store = store;
         this.consensus = consensus;
-        this.ledger = ledger;
+        this.stateMachine = stateMachine;
     }
 
     /** Starts a server and waits until it is the leader. */
@@ -30,11 +30,11 @@ final class TestServer implements AutoCloseable {
     }
 
     static TestServer open(Path dir, long snapshotBytes) throws IOException {
-        RecordingStateMachine ledger = new RecordingStateMachine();
+        RecordingStateMachine stateMachine = new RecordingStateMachine();
         NodeStore store = NodeStore.open(dir);
         try {
-            JraftNode consensus = SoleVoter.start(store, config(dir, snapshotBytes), ledger);
-            TestServer server = new TestServer(store, consensus, ledger);
+            JraftNode consensus = SoleVoter.start(store, config(dir, snapshotBytes), stateMachine);
+            TestServer server = new TestServer(store, consensus, stateMachine);
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(30, SECONDS)
                     .until(consensus::isReadyLeader);
@@ -46,10 +46,10 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Returns Raft storage that is set up to bootstrap a single-server cluster. */
-    static RaftStorage disk(NodeStore store, Path dir) throws IOException {
-        RaftStorage disk = new RaftStorage(store, dir, "agent-one");
-        disk.bind("c1", List.of(disk.raftId()));
-        return disk;
+    static RaftStorage soleVoterStorage(NodeStore store, Path dir) throws IOException {
+        RaftStorage storage = new RaftStorage(store, dir, "agent-one");
+        storage.bind("c1", List.of(storage.raftId()));
+        return storage;
     }
 
     static ServerConfig config(Path dir, long snapshotBytes) {

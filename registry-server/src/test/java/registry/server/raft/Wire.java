@@ -11,7 +11,7 @@ import java.util.Optional;
 public final class Wire {
     private static final byte VOTE = 2;
     private static final byte ENTRIES = 4;
-    private static final int SMALL = 8 << 10;
+    private static final int MAX_INSPECTED_BYTES = 8 << 10;
 
     private Wire() {}
 
@@ -19,7 +19,7 @@ public final class Wire {
     public record Candidacy(long term, String candidate) {}
 
     /** Evidence that a server acts as the leader of a term. */
-    public record Reign(long term, String leader) {}
+    public record Leadership(long term, String leader) {}
 
     public static Optional<Candidacy> candidacy(byte type, byte[] body) {
         if (type != VOTE) {
@@ -28,23 +28,23 @@ public final class Wire {
         RequestVoteRequest request = (RequestVoteRequest) parse(type, body);
         return request.getPreVote()
                 ? Optional.empty()
-                : Optional.of(new Candidacy(request.getTerm(), name(request.getServerId())));
+                : Optional.of(new Candidacy(request.getTerm(), raftId(request.getServerId())));
     }
 
     /**
      * Returns the leader and term of an AppendEntries request. Large requests are skipped, because
      * the leader also sends many small ones.
      */
-    public static Optional<Reign> reign(byte type, byte[] body) {
-        if (type != ENTRIES || body.length > SMALL) {
+    public static Optional<Leadership> leadership(byte type, byte[] body) {
+        if (type != ENTRIES || body.length > MAX_INSPECTED_BYTES) {
             return Optional.empty();
         }
         AppendEntriesRequest request = (AppendEntriesRequest) parse(type, body);
-        return Optional.of(new Reign(request.getTerm(), name(request.getServerId())));
+        return Optional.of(new Leadership(request.getTerm(), raftId(request.getServerId())));
     }
 
     /** Returns whether a reply grants a vote. */
-    public static boolean grants(byte[] reply) {
+    public static boolean grantsVote(byte[] reply) {
         try {
             return RaftMessages.decodeReply(reply) instanceof RequestVoteResponse vote
                     && vote.getGranted();
@@ -62,7 +62,7 @@ public final class Wire {
     }
 
     /** Extracts the Raft ID from a JRaft peer ID by removing the placeholder port. */
-    private static String name(String peer) {
+    private static String raftId(String peer) {
         return peer.substring(0, peer.indexOf(':'));
     }
 }

@@ -13,18 +13,18 @@ import registry.api.ApiException;
 
 @Timeout(60)
 class WriteTimeoutTest {
-    private final WriteTimeout patient = new WriteTimeout(Duration.ofHours(1));
+    private final WriteTimeout longTimeout = new WriteTimeout(Duration.ofHours(1));
 
     @Test
     void returnsResultOrFailureOfProposal() throws Exception {
         var proposal = new CompletableFuture<String>();
-        var write = new FutureTask<>(() -> patient.await(proposal));
+        var write = new FutureTask<>(() -> longTimeout.await(proposal));
         Thread.startVirtualThread(write);
         proposal.complete("applied");
         assertThat(write.get()).isEqualTo("applied");
 
         ApiException noLeader = ApiException.noLeader();
-        assertThatThrownBy(() -> patient.await(CompletableFuture.failedFuture(noLeader)))
+        assertThatThrownBy(() -> longTimeout.await(CompletableFuture.failedFuture(noLeader)))
                 .cause()
                 .isSameAs(noLeader);
     }

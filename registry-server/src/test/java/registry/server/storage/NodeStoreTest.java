@@ -32,7 +32,7 @@ class NodeStoreTest {
      * missing.
      */
     @Test
-    void aPowerCutWhileTheDatabaseIsMadeIsNoDamage() throws Exception {
+    void opensEmptyDatabaseWithMissingColumnFamilies() throws Exception {
         DataDirectory.open(tmp).close();
         try (var options = new Options().setCreateIfMissing(true)) {
             RocksDB.open(options, tmp.resolve("db").toString()).close();
@@ -47,7 +47,7 @@ class NodeStoreTest {
      * reached the disk.
      */
     @Test
-    void aWrittenDatabaseWithoutItsFamiliesIsDamaged() throws Exception {
+    void rejectsNonEmptyDatabaseWithMissingColumnFamilies() throws Exception {
         DataDirectory.open(tmp).close();
         try (var options = new Options().setCreateIfMissing(true);
                 RocksDB db = RocksDB.open(options, tmp.resolve("db").toString())) {
@@ -60,7 +60,7 @@ class NodeStoreTest {
 
     /** A JRaft thread may try to store a vote after the server has stopped. */
     @Test
-    void aWriteThatComesAfterTheEndIsRefused() throws Exception {
+    void rejectsWriteAfterClose() throws Exception {
         NodeStore store = NodeStore.open(tmp);
         store.close();
         assertThatThrownBy(() -> store.put(NodeStore.META, new byte[] {1}, new byte[] {2}, true))
@@ -71,7 +71,7 @@ class NodeStoreTest {
 
     /** RocksDB blocks in native code, where a virtual thread would pin its carrier thread. */
     @Test
-    void aDiskThatDoesNotWriteHoldsNoOtherVirtualThreadUp() throws Exception {
+    void stalledWritesDoNotBlockOtherVirtualThreads() throws Exception {
         try (NodeStore store = NodeStore.open(tmp);
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             store.db().pauseBackgroundWork();
@@ -96,7 +96,7 @@ class NodeStoreTest {
     }
 
     @Test
-    void rowsOfAllFamiliesAreThereAfterARestart() throws IOException {
+    void rowsOfAllColumnFamiliesSurviveRestart() throws IOException {
         Path dir = tmp.resolve("a/b/data");
         try (NodeStore store = NodeStore.open(dir)) {
             put(store, NodeStore.LOCAL, "k", "local", false);
@@ -113,7 +113,7 @@ class NodeStoreTest {
     }
 
     @Test
-    void aDirectoryInUseIsRefusedWithItsHolder() throws IOException {
+    void rejectsLockedDirectoryAndReportsProcessId() throws IOException {
         NodeStore store = NodeStore.open(tmp);
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .isInstanceOf(IOException.class)
@@ -127,7 +127,7 @@ class NodeStoreTest {
     }
 
     @Test
-    void aNewerLayoutIsRefusedAndLeftAlone() throws IOException {
+    void rejectsNewerFormatWithoutModifyingData() throws IOException {
         NodeStore.open(tmp).close();
         Files.writeString(tmp.resolve("format"), "2\n");
         List<String> before = listing(tmp);
@@ -139,7 +139,7 @@ class NodeStoreTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"one byte changed", "cut short", "zeroed", "only the header left"})
-    void aTornTailIsCut(String how) throws IOException {
+    void discardsTornWalTail(String damageType) throws IOException {
         Path image = tmp.resolve("image");
         try (NodeStore store = NodeStore.open(tmp.resolve("data"))) {
             put(store, NodeStore.META, "acknowledged", "yes", true);
@@ -149,7 +149,7 @@ class NodeStoreTest {
         Path log = newestLog(image);
         byte[] bytes = Files.readAllBytes(log);
         int at = bytes.length - 150;
-        switch (how) {
+        switch (damageType) {
             case "one byte changed" -> bytes[at] ^= 1;
             case "cut short" -> bytes = Arrays.copyOf(bytes, at);
             case "zeroed" -> Arrays.fill(bytes, at, bytes.length, (byte) 0);
@@ -173,11 +173,11 @@ class NodeStoreTest {
                 "records zeroed",
                 "length changed"
             })
-    void damageBeforeTheTailIsRefused(String how) throws IOException {
+    void rejectsWalDamageBeforeTail(String damageType) throws IOException {
         Path image = imageOfThousandWrites();
         Path log = newestLog(image);
         byte[] bytes = Files.readAllBytes(log);
-        damage(bytes, how);
+        damage(bytes, damageType);
         Files.write(log, bytes);
         for (int start = 0; start < 2; start++) {
             assertThatThrownBy(() -> NodeStore.open(image))
@@ -192,33 +192,33 @@ class NodeStoreTest {
     /** The database must either contain all acknowledged writes or fail to open. */
     @ParameterizedTest
     @ValueSource(strings = {"MANIFEST", "log", "sst", "CURRENT"})
-    void aFileThatWasCutLosesNothingInSilence(String kind) throws Exception {
+    void truncatedFileNeverLosesDataSilently(String kind) throws Exception {
         Path image = imageWithTables();
         Path file = newest(image, kind);
-        byte[] whole = Files.readAllBytes(file);
+        byte[] original = Files.readAllBytes(file);
         Files.delete(file);
         assertDamaged(image, kind + " gone");
-        int refused = 0;
+        int rejected = 0;
         for (int part = 0; part < 12; part++) {
             Path cut = tmp.resolve("cut-" + part);
             copy(image, cut);
             Files.write(
                     cut.resolve("db").resolve(file.getFileName()),
-                    Arrays.copyOf(whole, whole.length * part / 12));
+                    Arrays.copyOf(original, original.length * part / 12));
             try (NodeStore store = NodeStore.open(cut)) {
                 assertThat(get(store, NodeStore.LOCAL, "first")).isEqualTo("yes");
                 assertThat(get(store, NodeStore.LOG, "key 999")).hasSize(100);
                 assertThat(get(store, NodeStore.META, "last")).isEqualTo("yes");
             } catch (DamagedDatabaseException e) {
-                refused++;
+                rejected++;
             }
         }
-        assertThat(refused).isPositive();
+        assertThat(rejected).isPositive();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"sst", "log", "MANIFEST"})
-    void aChangedByteIsFound(String kind) throws Exception {
+    void detectsCorruptedByte(String kind) throws Exception {
         Path image = imageWithTables();
         Path file = newest(image, kind);
         byte[] bytes = Files.readAllBytes(file);
@@ -228,7 +228,7 @@ class NodeStoreTest {
     }
 
     @Test
-    void aReplacedDatabaseIsSetAsideAlsoAfterACrashInTheMiddle() throws Exception {
+    void completesDatabaseReplacementEvenAfterCrash() throws Exception {
         Path data = tmp.resolve("data");
         for (boolean crash : new boolean[] {false, true}) {
             try (NodeStore store = NodeStore.open(data)) {
@@ -253,9 +253,9 @@ class NodeStoreTest {
         }
     }
 
-    private static void assertDamaged(Path image, String how) {
+    private static void assertDamaged(Path image, String damageType) {
         assertThatThrownBy(() -> NodeStore.open(image).close())
-                .as(how)
+                .as(damageType)
                 .isInstanceOf(DamagedDatabaseException.class);
     }
 
@@ -288,7 +288,7 @@ class NodeStoreTest {
     }
 
     @Test
-    void theWriteAheadLogStaysSmall() throws IOException {
+    void boundsWalSize() throws IOException {
         try (NodeStore store = NodeStore.open(tmp)) {
             byte[] value = new byte[64 << 10];
             for (int i = 0; i < 2500; i++) {
@@ -316,9 +316,9 @@ class NodeStoreTest {
      * Damages the second WAL block, or a record length in the last block, which RocksDB mistakes
      * for a torn tail.
      */
-    private static void damage(byte[] bytes, String how) {
+    private static void damage(byte[] bytes, String damageType) {
         int block = 32 * 1024;
-        switch (how) {
+        switch (damageType) {
             case "one byte changed" -> bytes[block + 5000] ^= 1;
             case "zeroed to the end of the block" ->
                     Arrays.fill(bytes, block + 8192, 2 * block, (byte) 0);

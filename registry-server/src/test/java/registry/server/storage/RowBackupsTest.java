@@ -17,13 +17,13 @@ import registry.server.storage.RowBackups.Row;
 
 class RowBackupsTest {
     @TempDir Path dir;
-    @AutoClose private RowBackups copies;
+    @AutoClose private RowBackups backups;
 
-    private void keep(String key, String value) {
-        if (copies == null) {
-            copies = new RowBackups(dir);
+    private void put(String key, String value) {
+        if (backups == null) {
+            backups = new RowBackups(dir);
         }
-        copies.put("local", key.getBytes(UTF_8), value == null ? null : value.getBytes(UTF_8));
+        backups.put("local", key.getBytes(UTF_8), value == null ? null : value.getBytes(UTF_8));
     }
 
     private Map<String, String> read() throws IOException {
@@ -41,39 +41,39 @@ class RowBackupsTest {
     }
 
     @Test
-    void theLastValueOfEachRowIsKept() throws IOException {
-        keep("s/é", "1");
-        keep("gone", "1");
-        keep("s/é", "2");
-        keep("gone", null);
-        copies.put("meta", new byte[] {'/'}, new byte[0]);
+    void readsLatestValueOfEachRow() throws IOException {
+        put("s/é", "1");
+        put("gone", "1");
+        put("s/é", "2");
+        put("gone", null);
+        backups.put("meta", new byte[] {'/'}, new byte[0]);
         assertThat(read()).isEqualTo(Map.of("local s/é", "2", "meta /", ""));
 
-        copies.replaceAll("local", List.of(new Row("local", new byte[] {'n'}, new byte[] {'3'})));
+        backups.replaceAll("local", List.of(new Row("local", new byte[] {'n'}, new byte[] {'3'})));
         assertThat(read()).isEqualTo(Map.of("local n", "3", "meta /", ""));
     }
 
     @Test
-    void whatFollowsADamagedRecordOrATornEndIsKept() throws IOException {
-        keep("a", "1");
-        keep("b", "1");
-        keep("c", "1");
-        copies.close();
+    void preservesIntactRecordsAfterDamageOrTornTail() throws IOException {
+        put("a", "1");
+        put("b", "1");
+        put("c", "1");
+        backups.close();
         byte[] log = Files.readAllBytes(log());
         log[log.length / 2] ^= 1;
         Files.write(log(), Arrays.copyOf(log, log.length + 3));
         assertThat(read()).containsOnlyKeys("local a", "local c");
 
-        keep("d", "1");
-        keep("e", "1");
+        put("d", "1");
+        put("e", "1");
         assertThat(read()).containsOnlyKeys("local a", "local c", "local d", "local e");
     }
 
     @Test
-    void rowsThatChangeOftenTakeBoundedSpace() throws IOException {
+    void compactsFileWhenRowsChangeOften() throws IOException {
         String large = "x".repeat(100_000);
         for (int i = 0; i < 50; i++) {
-            keep("a", i + large);
+            put("a", i + large);
         }
         assertThat(Files.size(log())).isLessThan(1_500_000);
         assertThat(read()).containsEntry("local a", 49 + large);

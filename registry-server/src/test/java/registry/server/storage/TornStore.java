@@ -27,8 +27,8 @@ import org.rocksdb.WriteBatch;
  */
 public final class TornStore extends NodeStore {
     /** The simulated behavior of the disk during a write. */
-    public interface Mood {
-        Mood GOOD = (family, sync) -> sync;
+    public interface DiskBehavior {
+        DiskBehavior HEALTHY = (family, sync) -> sync;
 
         /**
          * Runs before each write, and may block.
@@ -46,7 +46,7 @@ public final class TornStore extends NodeStore {
     private final Map<String, Long> synced = new HashMap<>();
     private final AtomicInteger stopped = new AtomicInteger();
     private @Nullable String row;
-    private volatile Mood mood = Mood.GOOD;
+    private volatile DiskBehavior diskBehavior = DiskBehavior.HEALTHY;
 
     private TornStore(Path dataDir, DataDirectory directory) throws IOException {
         super(directory);
@@ -69,14 +69,14 @@ public final class TornStore extends NodeStore {
         }
     }
 
-    public void mood(Mood next) {
-        mood = next;
+    public void setDiskBehavior(DiskBehavior next) {
+        diskBehavior = next;
     }
 
     /** Blocks all writes until the returned future is completed. */
     public CompletableFuture<Void> hang() {
         var recovered = new CompletableFuture<Void>();
-        mood((_, sync) -> {
+        setDiskBehavior((_, sync) -> {
             recovered.join();
             return sync;
         });
@@ -86,7 +86,7 @@ public final class TornStore extends NodeStore {
     /**
      * Returns the exit code with which the store would have halted the process, or 0 if it has not.
      */
-    public int stopped() {
+    public int exitCode() {
         return stopped.get();
     }
 
@@ -111,7 +111,7 @@ public final class TornStore extends NodeStore {
     void commit(WriteBatch batch, boolean sync) throws RocksDBException {
         lock.lock();
         try {
-            boolean reallySync = mood.write(row, sync);
+            boolean reallySync = diskBehavior.write(row, sync);
             super.commit(batch, reallySync);
             if (reallySync) {
                 rememberSynced();
@@ -144,7 +144,7 @@ public final class TornStore extends NodeStore {
      *
      * @param onlySynced true to simulate a power failure, or false to simulate a process crash
      */
-    public void leaveBehind(Path target, boolean onlySynced) throws IOException {
+    public void copyCrashImage(Path target, boolean onlySynced) throws IOException {
         Files.createDirectories(target.resolve("db"));
         lock.lock();
         try {
@@ -199,8 +199,8 @@ public final class TornStore extends NodeStore {
         if (!Files.isDirectory(from)) {
             return;
         }
-        for (boolean whole = false; !whole; ) {
-            whole = true;
+        for (boolean complete = false; !complete; ) {
+            complete = true;
             for (Path file : list(from)) {
                 try {
                     Files.copy(
@@ -208,7 +208,7 @@ public final class TornStore extends NodeStore {
                             to.resolve(file.getFileName()),
                             StandardCopyOption.REPLACE_EXISTING);
                 } catch (NoSuchFileException pruned) {
-                    whole = false;
+                    complete = false;
                 }
             }
         }
