@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>Each pod is the image's entry point in its own network and mount namespaces, with the
  * manifest's arguments, environment and user, a read-only root file system and no capabilities.
  * Every start of a pod gets a new address. A shared hosts file replaces the DNS records of the
- * headless service, and the probes come from a separate host, as those of a kubelet do.
+ * headless service, and the probes come from a separate host, like a kubelet's probes.
  */
 @Tag("soak")
 class KubernetesIT {
@@ -126,8 +126,8 @@ class KubernetesIT {
         awaitAllReady();
         assertThat(write(first, "bootstrap").body()).isEqualTo("true");
 
-        // Rolling restart. The next pod is deleted as soon as the previous one is ready, so a
-        // write succeeds only if readiness means that the new pod can complete a quorum.
+        // Rolling restart. A write happens while each pod is down, and the replacement must have it
+        // as soon as it reports that it is ready.
         for (String name : podNames.reversed()) {
             delete(name);
             eventually(() -> assertThat(write(pods.firstKey(), name).body()).isEqualTo("true"));

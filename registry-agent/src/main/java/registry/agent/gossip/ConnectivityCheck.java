@@ -14,7 +14,7 @@ import registry.rpc.membership.MembershipView.ProbeResult;
  *
  * <p>Gossip uses a TCP connection in both directions, regardless of which member opened it. A
  * member with an unreachable advertised address therefore stays alive, and has the same symptom as
- * one behind a firewall that blocks UDP. New TCP connections tell the causes apart:
+ * one behind a firewall that blocks UDP. New TCP connections distinguish the causes:
  *
  * <ol>
  *   <li>This node probes the neighbor. A failure means that the neighbor's address is unreachable.

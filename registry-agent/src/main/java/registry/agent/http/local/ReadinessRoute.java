@@ -10,11 +10,11 @@ import registry.rpc.Freshness;
 import registry.rpc.ServerClient;
 
 /**
- * The {@code GET /v1/agent/ready} endpoint for readiness probes. It requires no token and uses only
- * local state, so it never waits for another host.
+ * Serves {@code GET /v1/agent/ready} for readiness probes. It needs no token and reads only local
+ * state, so it never waits for another host.
  *
  * <p>A rolling restart stops the next server as soon as this one is ready. A server is therefore
- * ready only when it is an up-to-date voter that can sustain the quorum.
+ * ready only when it can take the next one's place in the quorum.
  *
  * @param rpcAddress the advertised RPC address of this server as {@code ip:port}; empty on a client
  *     agent
