@@ -7,9 +7,11 @@ import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The command {@code registry}, which the jar of the test kit brings as a tarball. */
+/** Locates the {@code registry} command, which the test kit's jar contains as a tarball. */
 final class RegistryBinary {
-    /** Two at once both unpack, and the first puts its folder in place. */
+    /**
+     * Unpacks the tarball. Concurrent JVMs each unpack their own copy, and the first rename wins.
+     */
     private static final String UNPACK =
             """
             mkdir -p "${0%/*}" && part=$(mktemp -d "$0.XXXXXX") && tar -xz --strip-components=1 -C "$part" || exit
@@ -18,7 +20,10 @@ final class RegistryBinary {
 
     private RegistryBinary() {}
 
-    /** In the folder {@code registry.home}, or else in the user's cache folder. */
+    /**
+     * Returns the path of the command. It is in the directory that the system property {@code
+     * registry.home} names, or else is unpacked into the user's cache directory.
+     */
     static String path() throws IOException, InterruptedException {
         String home = System.getProperty("registry.home", "");
         return Path.of(home.isEmpty() ? unpacked() : home, "bin", "registry").toString();
@@ -27,10 +32,12 @@ final class RegistryBinary {
     private static String unpacked() throws IOException, InterruptedException {
         URL tarball = RegistryBinary.class.getResource("registry.tar.gz");
         if (tarball == null) {
-            throw new IOException("no program in this jar: make install-test-kit puts it there");
+            throw new IOException(
+                    "this jar does not contain the registry distribution; build it with "
+                            + "make install-test-kit");
         }
         String cache = System.getenv("XDG_CACHE_HOME");
-        // Another build has another checksum.
+        // The checksum gives each build its own directory.
         long checksum = ((JarURLConnection) tarball.openConnection()).getJarEntry().getCrc();
         Path folder =
                 Path.of(cache == null ? System.getProperty("user.home") + "/.cache" : cache)
@@ -43,7 +50,7 @@ final class RegistryBinary {
                 in.transferTo(out);
             }
             if (shell.waitFor() != 0) {
-                throw new IOException("can't unpack the program to " + folder);
+                throw new IOException("failed to unpack the registry distribution to " + folder);
             }
         }
         return folder.toString();

@@ -23,17 +23,18 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * A cluster of registry for the tests of a class: servers s1, s2 and so on, and a client agent c1.
+ * A JUnit extension that runs a cluster for the tests of a class. The servers are named s1, s2 and
+ * so on, and the client agent is c1.
  *
  * <pre>{@code
  * @RegisterExtension static final TestCluster cluster = TestCluster.of(3);
  * }</pre>
  *
- * <p>A test method with a parameter {@link URI} gets the address of the client agent's HTTP API.
- * All is gone when the tests of the class have run, or the JVM has ended.
+ * <p>A test method parameter of type {@link URI} receives the address of the client agent's HTTP
+ * API. The cluster is removed after the last test of the class, or when the JVM exits.
  */
 public final class TestCluster implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
-    /** An agent in a line of {@code registry test-cluster}, and a member with its value. */
+    /** Matches the description of one agent in the JSON output of {@code registry test-cluster}. */
     private static final Pattern AGENT = Pattern.compile("\"(\\w+)\":\\{(\"[^{}]+)");
 
     private static final Pattern MEMBER = Pattern.compile("\"(\\w+)\":\"?([^\",{}]*)");
@@ -48,9 +49,9 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     }
 
     /**
-     * A cluster that JUnit starts.
+     * Returns a cluster that JUnit starts before the first test.
      *
-     * @param options of {@code registry test-cluster}, such as {@code -clients=2}
+     * @param options additional flags for {@code registry test-cluster}, such as {@code -clients=2}
      */
     public static TestCluster of(int servers, String... options) {
         var all = new ArrayList<>(List.of("test-cluster", "-servers=" + servers));
@@ -60,7 +61,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException, InterruptedException {
-        // Nested classes share the cluster of the outer one.
+        // Nested test classes share the cluster of the outer class.
         if (process == null) {
             var command = new ArrayList<>(List.of(RegistryBinary.path()));
             command.addAll(options);
@@ -89,24 +90,27 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     }
 
     /**
-     * Removes all keys, sessions, prepared queries, services and checks; indexes go on. All agents
-     * run then, also those that were killed or frozen.
+     * Removes all keys, sessions, prepared queries, services and checks, and restarts killed or
+     * frozen agents. Indexes are not reset.
      */
     public void reset() {
         tell("reset");
     }
 
-    /** The agent of this name, such as s1. */
+    /** Returns the agent with the given name, such as {@code s1}. */
     public Agent agent(String name) {
-        return Objects.requireNonNull(agents.get(name), () -> name + ": there is no such agent");
+        return Objects.requireNonNull(agents.get(name), () -> name + ": no such agent");
     }
 
-    /** The secret of a token that may do everything; empty without access control. */
+    /** Returns the secret ID of a management token, or an empty string if ACLs are disabled. */
     public String token() {
         return token;
     }
 
-    /** The leader for most servers and itself: none that was just killed or frozen. */
+    /**
+     * Waits until a majority of the servers, including the leader, agree on the leader, and returns
+     * it. A server that was just killed or frozen is never returned.
+     */
     public Agent awaitLeader() {
         List<Agent> servers =
                 agents.values().stream().filter(agent -> agent.told.containsKey("server")).toList();
@@ -121,7 +125,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
             }
             shell("sleep 0.02");
         }
-        throw new IllegalStateException("no leader for a minute");
+        throw new IllegalStateException("timed out waiting for a leader");
     }
 
     private void tell(String command) {
@@ -136,7 +140,10 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     private void readAnswer() {
         String answer = io(process.inputReader(UTF_8)::readLine);
         if (answer == null || answer.startsWith("{\"error\"")) {
-            throw new IllegalStateException(answer == null ? "see standard error" : answer);
+            throw new IllegalStateException(
+                    answer == null
+                            ? "registry test-cluster exited; see its standard error"
+                            : answer);
         }
         AGENT.matcher(answer)
                 .results()
@@ -168,46 +175,54 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     public final class Agent {
         private final String name;
 
-        /** The members of its last description. */
+        /** The fields of the agent's latest description. */
         private Map<String, String> told = Map.of();
 
         private Agent(String name) {
             this.name = name;
         }
 
-        /** Address of the HTTP API. */
+        /** Returns the address of the HTTP API. */
         public URI http() {
             return URI.create(address("http"));
         }
 
-        /** HOST:PORT of what it serves: dns, gossip or server. */
+        /**
+         * Returns the {@code HOST:PORT} of a listener: {@code dns}, {@code gossip} or {@code
+         * server}.
+         */
         public String address(String of) {
             return told.getOrDefault(of, "");
         }
 
-        /** Ends the process as a crash does. */
+        /** Kills the process with SIGKILL and waits until it has exited. */
         public void kill() {
             shell(
                     "kill -9 %1$s; while kill -0 %1$s; do sleep 0.01; done"
                             .formatted(told.get("pid")));
         }
 
-        /** Stops the process where it is: it keeps its connections and answers nobody. */
+        /**
+         * Suspends the process with SIGSTOP. It keeps its connections open but does not respond.
+         */
         public void freeze() {
             shell("kill -STOP " + told.get("pid"));
         }
 
-        /** Lets the frozen process go on. */
+        /** Resumes a frozen process. */
         public void thaw() {
             shell("kill -CONT " + told.get("pid"));
         }
 
-        /** Starts the killed agent with its data and addresses. It answers then. */
+        /** Restarts a killed agent with its data and addresses, and waits until it responds. */
         public void start() {
             tell("start " + name);
         }
 
-        /** The address of the leader's server port, as this agent sees it; empty for none. */
+        /**
+         * Returns the leader's RPC address as this agent reports it, or an empty string if there is
+         * none.
+         */
         private String leader() {
             try {
                 URLConnection api = http().resolve("/v1/status/leader").toURL().openConnection();

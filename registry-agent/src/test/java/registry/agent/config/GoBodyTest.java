@@ -45,7 +45,7 @@ class GoBodyTest {
                 "[]|body: expected an object, not []",
                 "\"x\"|body: expected an object, not \"x\"",
                 "{\"Name\":\"x\",\"Unknown\":1}|json: unknown field \"Unknown\"",
-                "{\"Name\":\"x\",\"Namespace\":\"f\"}|Namespace is not supported, expected none: \"f\"",
+                "{\"Name\":\"x\",\"Namespace\":\"f\"}|Namespace is not supported and must be empty, but is \"f\"",
                 "{\"Port\":\"80\"}|Port: expected a whole number, not \"80\"",
                 "{\"Port\":1.5}|Port: expected a whole number, not 1.5",
                 "{\"Port\":99999999999}|Port: expected a whole number, not 99999999999",
@@ -72,9 +72,9 @@ class GoBodyTest {
                 "[1]|body: expected an object, not 1",
                 "[{\"Kv2\":{}}]|json: unknown field \"Kv2\"",
                 "[{\"KV\":{\"Value\":\"!!\"}}]|KV.Value is no base64: Illegal base64 character 21",
-                "[{\"KV\":{\"Value\":\"dg\"}}]|KV.Value is no base64: its padding is missing",
-                "[{\"KV\":{\"Flags\":-1}}]|KV.Flags: expected a whole number from 0 on, not -1",
-                "[{\"KV\":{\"Index\":18446744073709551616}}]|KV.Index: expected a whole number from 0 on, not 18446744073709551616"
+                "[{\"KV\":{\"Value\":\"dg\"}}]|KV.Value is not valid base64: missing padding",
+                "[{\"KV\":{\"Flags\":-1}}]|KV.Flags: expected a non-negative integer, not -1",
+                "[{\"KV\":{\"Index\":18446744073709551616}}]|KV.Index: expected a non-negative integer, not 18446744073709551616"
             })
     void faultsOfListsToo(String json, String text) {
         assertRefused(() -> txn(bytes(json)), text);

@@ -36,10 +36,10 @@ class GoClientTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "/v1/agent/service/register|{'Name':'a','Ports':[{'Name':'http','Port':80}]}|Ports is not supported, expected none: [{'Name':'http','Port':80}]",
+                "/v1/agent/service/register|{'Name':'a','Ports':[{'Name':'http','Port':80}]}|Ports is not supported and must be empty, but is [{'Name':'http','Port':80}]",
                 "/v1/agent/service/register|{'Name':'a','Connect':{'SidecarService':{}}}|Connect.SidecarService is not supported, there is no service mesh",
-                "/v1/agent/service/register|{'Name':'a','Partition':'p'}|Partition is not supported, expected none: 'p'",
-                "/v1/agent/check/register|{'Name':'a','Interval':'1s','OSService':'w'}|OSService is not supported, expected none: 'w'"
+                "/v1/agent/service/register|{'Name':'a','Partition':'p'}|Partition is not supported and must be empty, but is 'p'",
+                "/v1/agent/check/register|{'Name':'a','Interval':'1s','OSService':'w'}|OSService is not supported and must be empty, but is 'w'"
             })
     void rejectsUnsupportedFieldsByName(String path, String body, String error) throws IOException {
         try (var api = TestApi.start()) {

@@ -10,7 +10,7 @@ import registry.common.net.GoUrl;
 import registry.common.tls.ClientTls;
 
 /**
- * Where an agent's API is.
+ * The address of an agent's HTTP API.
  *
  * @param uri {@code http://host:port}, {@code https://host:port} or {@code unix:///path}
  */
@@ -25,12 +25,15 @@ record AgentAddress(URI uri, ClientTls tls) {
         return "unix".equals(uri.getScheme());
     }
 
-    /** Host and port as a {@code Host} header names them. */
+    /** Returns the value of the {@code Host} header. */
     String authority() {
         return isUnixSocket() ? "localhost" : uri.getRawAuthority();
     }
 
-    /** What a request line names; an address may have a path, to which that of the API is added. */
+    /**
+     * Returns the request target. If the address has a path, that path becomes a prefix of the API
+     * path.
+     */
     String target(String pathAndQuery) {
         return isUnixSocket() ? pathAndQuery : uri.getRawPath() + pathAndQuery;
     }
@@ -40,7 +43,8 @@ record AgentAddress(URI uri, ClientTls tls) {
             return new UnixSocket(Path.of(uri.getPath()));
         }
         if (isSecure()) {
-            // Not while the agent waits for the handshake.
+            // Load the TLS files before connecting, so that the agent does not wait for the
+            // handshake.
             tls.load();
         }
         // URI reports neither host nor port if the host name contains an underscore.
@@ -56,7 +60,7 @@ record AgentAddress(URI uri, ClientTls tls) {
         }
     }
 
-    /** What an exchange failed with; where TLS may be the reason, with what to do about it. */
+    /** Adds the likely cause and a remedy to a failure that TLS may have caused. */
     IOException explained(IOException failure) {
         return isSecure() ? tls.explained(failure, uri) : failure;
     }

@@ -4,18 +4,20 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells requests of browsers from those of programs. A page can let a name of its own point at any
- * server (DNS rebinding), and its browser then asks for it.
+ * Distinguishes browser requests from those of other clients, to defend against DNS rebinding. In
+ * that attack, a web page points its own host name at an agent and then sends requests through the
+ * browser.
  */
 public final class BrowserDetector {
     private BrowserDetector() {}
 
     /**
-     * A page can change {@code User-Agent} and {@code Accept-Language}, but not leave the latter
-     * out. Programs that send it, as Node's {@code fetch}, send {@code Sec-Fetch-Mode} too, which a
-     * page can't set and browsers leave out where names are not safe.
+     * Returns whether the headers come from a browser. A page can change {@code User-Agent} and
+     * {@code Accept-Language}, but cannot omit the latter. Other clients that send {@code
+     * Accept-Language}, such as Node's {@code fetch}, also send {@code Sec-Fetch-Mode}. A page
+     * cannot set that header, and browsers omit it for insecure origins.
      *
-     * @param headers the value of a header by its name, null when it is absent
+     * @param headers returns the value of a header, or null if the header is missing
      */
     public static boolean sent(UnaryOperator<@Nullable String> headers) {
         String agent = headers.apply("User-Agent");

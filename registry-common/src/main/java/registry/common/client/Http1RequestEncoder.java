@@ -8,8 +8,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The head of a request of HTTP/1.1. It refuses whatever would begin another line or another
- * request, with the texts of Go's client. Source: RFC 9112
+ * Encodes the request line and headers of an HTTP/1.1 request (RFC 9112). It rejects input that
+ * could inject another header or request, with the error messages of Go's HTTP client.
  */
 public final class Http1RequestEncoder {
     private static final Pattern TOKEN = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
@@ -19,7 +19,9 @@ public final class Http1RequestEncoder {
     private final StringBuilder text = new StringBuilder(256);
 
     /**
-     * @param target as the request line names it, escaped already
+     * Starts a request.
+     *
+     * @param target the percent-encoded request target
      */
     public Http1RequestEncoder(String method, String target) throws ProtocolException {
         require(TOKEN, method, "invalid method \"" + printable(method) + '"');
@@ -28,9 +30,8 @@ public final class Http1RequestEncoder {
     }
 
     /**
-     * Adds a line; none for null.
-     *
-     * @param value without the blanks and line breaks around it, which files leave there
+     * Adds a header unless the value is null. Surrounding whitespace is removed, because values
+     * that are read from files often end with a newline.
      */
     public Http1RequestEncoder add(String name, @Nullable String value) throws ProtocolException {
         if (value != null) {

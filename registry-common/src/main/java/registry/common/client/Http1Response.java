@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * An HTTP/1.1 response as it comes over a connection of its own. Errors have the texts of Go's
- * client. Source: RFC 9112
+ * An HTTP/1.1 response (RFC 9112) that is read from a connection. The error messages match those of
+ * Go's HTTP client.
  */
 public final class Http1Response {
     private static final int MAX_HEADER_BYTES = 64 << 10;
@@ -47,7 +47,9 @@ public final class Http1Response {
         }
     }
 
-    /** Reads a response up to its body. Those that only inform, as 100, are skipped. */
+    /**
+     * Reads the status line and headers of a response. Informational (1xx) responses are skipped.
+     */
     public static Http1Response read(InputStream in) throws IOException {
         var response = new Http1Response(in);
         while (response.code() < 200) {
@@ -60,24 +62,24 @@ public final class Http1Response {
         return Integer.parseInt(status, 0, 3, 10);
     }
 
-    /** Code and reason as sent, {@code 200 OK}. */
+    /** Returns the status code and reason phrase as they were sent, such as {@code 200 OK}. */
     public String status() {
         return status;
     }
 
-    /** Values by name, in any case. */
+    /** Returns the headers in a map with case-insensitive keys. */
     public Map<String, List<String>> fields() {
         return fields;
     }
 
-    /** The first value of a field; empty when there is none. */
+    /** Returns the first value of a header, or an empty string if the header is missing. */
     public String field(String name) {
         return fields.getOrDefault(name, List.of("")).getFirst();
     }
 
     /**
-     * Ends where its length or its last chunk says, else with the connection. Reading fails when it
-     * is cut off before.
+     * Returns the body. It ends after {@code Content-Length} bytes, after the last chunk, or else
+     * when the connection closes. Reading a truncated body throws an {@link IOException}.
      */
     public InputStream body() throws IOException {
         return new Body(isChunked(), length());
@@ -95,7 +97,7 @@ public final class Http1Response {
         return length.isEmpty() ? UNTIL_CLOSED : number(length, 10);
     }
 
-    /** Whether another exchange may follow over the connection when the body was read. */
+    /** Returns whether the connection can be reused after the body has been read. */
     boolean keepsConnection() throws IOException {
         return length() != UNTIL_CLOSED && !field("Connection").equalsIgnoreCase("close");
     }
@@ -128,7 +130,7 @@ public final class Http1Response {
     private final class Body extends InputStream {
         private final boolean chunked;
 
-        /** Bytes that are left of the body, or of the present chunk. */
+        /** The bytes that remain in the body or in the current chunk. */
         private long left;
 
         private boolean begun;
@@ -175,7 +177,7 @@ public final class Http1Response {
             left = number(line(in).split(";", 2)[0].strip(), 16);
             ended = left == 0;
             while (ended && !line(in).isEmpty()) {
-                // Fields behind the last chunk.
+                // Skip the trailers.
             }
             return !ended;
         }

@@ -26,20 +26,20 @@ import org.jspecify.annotations.Nullable;
 import registry.common.tls.ClientTls;
 
 /**
- * Sends requests to one agent and returns its answers, whatever their status. It follows no
- * redirects. Safe for any thread. Calls block, and end early only when a virtual thread is
- * interrupted.
+ * An HTTP/1.1 client for one agent. It returns responses with any status and does not follow
+ * redirects. This class is thread-safe. Calls block, and only a virtual thread can be interrupted
+ * while it waits.
  *
- * <p>The connections are its own: at their first use the JDK's clients look for plug-ins in all
- * jars, which takes a command longer than all the rest. Source: RFC 9112
+ * <p>The class manages its own connections because the JDK's HTTP clients scan all jars for service
+ * providers on first use, which takes longer than the rest of a CLI command.
  */
 public final class RegistryClient implements AutoCloseable {
-    /** How long a connection is kept for the next request. */
+    /** How long an idle connection may be reused. */
     private static final long KEPT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * The same for a write, which is not sent again when it meets a connection that the agent has
-     * ended meanwhile.
+     * How long an idle connection may be reused for a write. The limit is short because a write is
+     * not retried if the agent has closed the connection in the meantime.
      */
     private static final long KEPT_FOR_WRITES_NANOS = Duration.ofMillis(100).toNanos();
 
@@ -65,7 +65,7 @@ public final class RegistryClient implements AutoCloseable {
         }
     }
 
-    /** An answer. */
+    /** An HTTP response. Header names are case-insensitive. */
     public record Answer(int status, byte[] body, Map<String, List<String>> headers) {
         public Answer {
             var byName = new TreeMap<String, List<String>>(String.CASE_INSENSITIVE_ORDER);
@@ -82,8 +82,8 @@ public final class RegistryClient implements AutoCloseable {
         }
 
         /**
-         * {@code X-Consul-Index}, where the endpoint has one: unsigned, as that of events takes all
-         * 64 bits.
+         * Returns the {@code X-Consul-Index} header, if present, as an unsigned number. The index
+         * of the event list uses all 64 bits.
          */
         public OptionalLong index() {
             return header("X-Consul-Index").filter(text -> text.matches("[0-9]{1,20}")).stream()
@@ -100,17 +100,17 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Keeps connections for the next request.
+     * Creates a client that reuses connections.
      *
-     * @param agent {@code http://host:port} or {@code https://host:port}, without a path; or a UNIX
-     *     socket, {@code unix:///path}
-     * @param token sent as {@code X-Consul-Token}; null or empty for none
+     * @param agent {@code http://host:port}, {@code https://host:port} or {@code unix:///path}
+     * @param token the ACL token to send as {@code X-Consul-Token}, or null or an empty string for
+     *     none
      */
     public RegistryClient(URI agent, @Nullable String token) {
         this(agent, token, ClientTls.DEFAULT);
     }
 
-    /** The agent that listens on a UNIX socket. */
+    /** Returns the URI of an agent that listens on a Unix socket. */
     public static URI socket(Path path) {
         try {
             return new URI("unix", "", path.toAbsolutePath().toString(), null, null);
@@ -119,7 +119,9 @@ public final class RegistryClient implements AutoCloseable {
         }
     }
 
-    /** The same with TLS of one's own for {@code https}. */
+    /**
+     * Creates a client that reuses connections and uses the given TLS settings for {@code https}.
+     */
     public RegistryClient(URI agent, @Nullable String token, ClientTls tls) {
         this(
                 agent,
@@ -135,7 +137,7 @@ public final class RegistryClient implements AutoCloseable {
         this.keepsConnections = keepsConnections;
     }
 
-    /** A client for few requests: one connection each. */
+    /** Returns a client that opens a new connection for each request. */
     public static RegistryClient shortLived(URI agent, Map<String, String> headers, ClientTls tls) {
         return new RegistryClient(agent, headers, tls, false);
     }
@@ -145,9 +147,13 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * @param pathAndQuery begins with {@code /v1/}, encoded already
-     * @param timeout for the whole exchange; for a blocking query more than wait × 17/16
-     * @throws IOException when the agent can't be reached or the timeout passes
+     * Sends a request and returns the response. A request without a body is retried once if a
+     * reused connection fails, unless it is a PUT or POST.
+     *
+     * @param pathAndQuery the percent-encoded target, starting with {@code /v1/}
+     * @param timeout the limit for the response. For a blocking query it must exceed the wait time
+     *     plus one sixteenth for jitter.
+     * @throws IOException if the agent is unreachable or the timeout expires
      */
     public Answer send(String method, String pathAndQuery, byte[] body, Duration timeout)
             throws IOException, InterruptedException {
@@ -155,9 +161,11 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * The same.
+     * Sends a request as {@link #send(String, String, byte[], Duration)} does, and optionally
+     * streams the response.
      *
-     * @param to takes the body of an answer of status 200; any other body stands in the answer
+     * @param sink receives the body if the status is 200. Any other body is returned in the
+     *     response.
      */
     public Answer send(
             String method,
@@ -176,7 +184,8 @@ public final class RegistryClient implements AutoCloseable {
                 } catch (SocketTimeoutException e) {
                     throw e;
                 } catch (IOException e) {
-                    // The agent may have ended the connection, or have carried out what it read.
+                    // The agent may have closed the idle connection, or may have applied the
+                    // request.
                     if (request.writes()) {
                         throw e;
                     }
@@ -184,7 +193,7 @@ public final class RegistryClient implements AutoCloseable {
             }
             return exchange(agent.connect(), request, to, timeout, deadline);
         } catch (IOException e) {
-            // The interrupt of a virtual thread closes the socket it waits at.
+            // Interrupting a virtual thread closes the socket on which it is blocked.
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
@@ -203,20 +212,21 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Gets what is too long for memory, over a connection of its own.
+     * Streams a large response over a new connection.
      *
-     * @param to takes the body of an answer of status 200; any other body stands in the answer
+     * @param sink receives the body if the status is 200. Any other body is returned in the
+     *     response.
      */
     public Answer download(String pathAndQuery, OutputStream to) throws IOException {
         return transfer(new Request("GET", pathAndQuery, new byte[0]), to, PATIENCE);
     }
 
-    /** The same for a body that has no end, and may pause for as long as it likes. */
+    /** Streams an endless response, such as the agent's log, without a read timeout. */
     public Answer follow(String pathAndQuery, OutputStream to) throws IOException {
         return transfer(new Request("GET", pathAndQuery, new byte[0]), to, FOREVER);
     }
 
-    /** Puts a file, over a connection of its own. */
+    /** Sends a file as the body of a PUT request over a new connection. */
     public Answer upload(String pathAndQuery, Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
             var request = new Request("PUT", pathAndQuery, in, Files.size(file));
@@ -225,10 +235,11 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * An exchange over a connection of its own.
+     * Sends a request over a new connection, without a deadline.
      *
-     * @param to takes the body of an answer of status 200; any other body stands in the answer
-     * @param patience the longest pause
+     * @param sink receives the body if the status is 200. Any other body is returned in the
+     *     response.
+     * @param readTimeout the longest time to wait for more data
      */
     private Answer transfer(Request request, @Nullable OutputStream to, Duration patience)
             throws IOException {
@@ -241,7 +252,7 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private @Nullable Socket lastKept(long nanos) throws IOException {
-        // Those left from a burst of requests go one by one.
+        // Close the expired connections from an earlier burst of requests, one per call.
         Idle first = idle.peekFirst();
         if (first != null && System.nanoTime() - first.since >= KEPT_NANOS && idle.remove(first)) {
             first.connection.close();
@@ -276,7 +287,7 @@ public final class RegistryClient implements AutoCloseable {
             for (int count = in.read(chunk); count >= 0; count = in.read(chunk)) {
                 out.write(chunk, 0, count);
                 if (System.nanoTime() - deadline > 0) {
-                    throw new SocketTimeoutException("the answer does not end");
+                    throw new SocketTimeoutException("timed out reading the response body");
                 }
             }
             done = keepsConnections && response.keepsConnection();
@@ -311,7 +322,7 @@ public final class RegistryClient implements AutoCloseable {
         out.flush();
     }
 
-    /** Ends the connections that wait for a next request, and keeps none from now on. */
+    /** Closes the idle connections and stops reusing connections. */
     @Override
     public void close() {
         keepsConnections = false;
@@ -319,7 +330,7 @@ public final class RegistryClient implements AutoCloseable {
             try {
                 last.connection.close();
             } catch (IOException e) {
-                // A socket that does not close can't be helped.
+                // Nothing can be done about a failure to close.
             }
         }
     }

@@ -16,21 +16,23 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/** A connection to a UNIX socket, for which Java has channels without timeouts. */
+/** A {@link Socket} for a Unix domain socket. It adds the timeouts that the JDK's channels lack. */
 public final class UnixSocket extends Socket {
     private final SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
     private final Selector selector = Selector.open();
     private long limitMillis;
 
     /**
-     * @throws ConnectException when nobody listens, or others have to be accepted first
+     * Connects to the socket at {@code path}.
+     *
+     * @throws ConnectException if no process is listening or the listen backlog is full
      */
     public UnixSocket(Path path) throws IOException {
         try {
             channel.configureBlocking(false);
             channel.register(selector, 0);
             if (!channel.connect(UnixDomainSocketAddress.of(path))) {
-                throw new IOException("too many wait to be accepted");
+                throw new IOException("the listen backlog is full");
             }
         } catch (IOException e) {
             close();

@@ -7,8 +7,8 @@ import java.util.TreeMap;
 import registry.common.net.PercentEncoding;
 
 /**
- * The query of a request, in the order and spelling of Go's url.Values: sorted by name, {@code
- * name=} for no value.
+ * Builds a query string as Go's {@code url.Values} does: parameters are sorted by name, and an
+ * empty value is written as {@code name=}.
  */
 public final class UrlQuery {
     private final TreeMap<String, List<String>> values = new TreeMap<>();
@@ -18,7 +18,7 @@ public final class UrlQuery {
         return this;
     }
 
-    /** Nothing is added for an empty value. */
+    /** Adds a parameter unless its value is empty. */
     public UrlQuery addGiven(String name, String value) {
         return value.isEmpty() ? this : add(name, value);
     }
@@ -27,7 +27,10 @@ public final class UrlQuery {
         return condition ? add(name, value) : this;
     }
 
-    /** Behind the path: empty, or with its question mark. */
+    /**
+     * Returns the query with its leading question mark, or an empty string if there are no
+     * parameters.
+     */
     public String encoded() {
         var text = new StringBuilder();
         for (Map.Entry<String, List<String>> entry : values.entrySet()) {
@@ -41,7 +44,7 @@ public final class UrlQuery {
         return text.toString();
     }
 
-    /** A path with {@code tail} behind it, each byte escaped that a path may not have. */
+    /** Returns {@code prefix} followed by the percent-encoded {@code suffix}. */
     public static String path(String head, String tail) {
         return head + PercentEncoding.path(tail);
     }

@@ -1,4 +1,4 @@
-/** A thin client of the HTTP API. */
+/** A minimal client for the HTTP API. */
 @NullMarked
 package registry.common.client;
 

@@ -11,16 +11,18 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * HCL, version 1, as the tree that JSON of the same meaning gives. A block is an object under its
- * name, a label one more level: {@code key "a" { policy = "read" }} is {@code
- * {"key":{"a":{"policy":"read"}}}}. Objects under one name become a list of them; of other values
- * the last counts. {@code ${…}} stays as it is written. Source: github.com/hashicorp/hcl, version 1
+ * Parses HCL version 1 (github.com/hashicorp/hcl) into the equivalent JSON tree.
+ *
+ * <p>A block becomes an object under its name, and each label adds a level: {@code key "a" { policy
+ * = "read" }} becomes {@code {"key":{"a":{"policy":"read"}}}}. Repeated objects with the same name
+ * become an array. For other repeated names the last value wins. Interpolations such as {@code
+ * ${…}} are not evaluated.
  */
 public final class HclParser {
-    /** Deeper than any configuration, and no danger for the stack. */
+    /** The maximum nesting depth, which prevents a stack overflow. */
     private static final int MAX_DEPTH = 64;
 
-    /** The time that a conversion takes grows with the square of the length. */
+    /** The maximum length of a number. Conversion takes quadratic time. */
     private static final int MAX_DIGITS = 400;
 
     private static final int END = -1;
@@ -28,7 +30,7 @@ public final class HclParser {
     private static final Pattern BLANKS =
             Pattern.compile("(?:[ \\t\\r\\n]++|(?:#|//)[^\\n]*+|/\\*(?s:.*?)\\*/)*+");
 
-    /** A name, or a number in any form. */
+    /** An identifier or a number. */
     private static final Pattern WORD =
             Pattern.compile("[\\p{L}_][\\p{L}\\p{Nd}_.-]*+|[0-9-][\\p{L}\\p{Nd}_.+-]*+");
 
@@ -45,7 +47,7 @@ public final class HclParser {
         matcher = BLANKS.matcher(source);
     }
 
-    /** What is wrong with a text, and where; line and column count from 1. */
+    /** A syntax error and its position. Lines and columns start at 1. */
     public static final class SyntaxException extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -68,9 +70,9 @@ public final class HclParser {
     }
 
     /**
-     * Reads a whole text.
+     * Parses a complete document.
      *
-     * @throws SyntaxException for the first thing that is wrong
+     * @throws SyntaxException at the first syntax error
      */
     public static ObjectNode parse(String text) throws SyntaxException {
         var parser = new HclParser(text);
@@ -81,7 +83,7 @@ public final class HclParser {
         return root;
     }
 
-    /** {@code name = value}, {@code name { … }}, or {@code name "label" { … }}. */
+    /** Parses {@code name = value}, {@code name { … }} or {@code name "label" { … }}. */
     private void item(ObjectNode into) throws SyntaxException {
         List<String> names = new ArrayList<>();
         while (Character.isLetter(next()) || next() == '_' || next() == '"') {
@@ -94,7 +96,7 @@ public final class HclParser {
             throw unexpected("a name");
         }
         if (next() == '=' && names.size() > 1) {
-            throw fault(at, "found '=' behind several names, expected '{'");
+            throw fault(at, "found '=' after several names, expected '{'");
         }
         JsonNode value;
         if (next() == '=') {
@@ -106,7 +108,7 @@ public final class HclParser {
                 value = NODES.objectNode().set(names.get(i), value);
             }
         } else {
-            throw unexpected("'=' or '{' behind \"" + names.getLast() + "\"");
+            throw unexpected("'=' or '{' after \"" + names.getLast() + "\"");
         }
         put(into, names.getFirst(), value);
         skip(',');
@@ -147,7 +149,7 @@ public final class HclParser {
                                 from,
                                 "found "
                                         + shortened(word)
-                                        + ", expected a value; texts stand in quotes");
+                                        + ", expected a value; strings must be in double quotes");
             }
         };
     }
@@ -169,7 +171,7 @@ public final class HclParser {
                 return NODES.numberNode(Double.parseDouble(word));
             }
         } catch (NumberFormatException e) {
-            // The same fault as for other words.
+            // Fall through to the error for an invalid number.
         }
         throw fault(from, "found " + shortened(word) + ", expected a number");
     }
@@ -207,7 +209,7 @@ public final class HclParser {
         return list;
     }
 
-    /** Passes the bracket that begins an object or a list. */
+    /** Consumes the bracket that opens an object or a list, and checks the nesting depth. */
     private void deeper() throws SyntaxException {
         if (++depth > MAX_DEPTH) {
             throw fault(at, "nested too deeply");
@@ -215,11 +217,11 @@ public final class HclParser {
         at++;
     }
 
-    /** The character behind blanks and comments, which are passed; {@link #END} behind the last. */
+    /** Skips whitespace and comments, and returns the next character or {@link #END}. */
     private int next() throws SyntaxException {
         take(BLANKS);
         if (source.startsWith("/*", at)) {
-            throw fault(at, "the comment does not end");
+            throw fault(at, "unterminated comment");
         }
         return at < source.length() ? source.charAt(at) : END;
     }
@@ -230,7 +232,10 @@ public final class HclParser {
         return found;
     }
 
-    /** Passes what has that form; empty when nothing here has it. */
+    /**
+     * Consumes and returns the input that matches the pattern, or returns an empty string if there
+     * is no match.
+     */
     private String take(Pattern form) {
         if (!matcher.usePattern(form).region(at, source.length()).lookingAt()) {
             return "";
@@ -261,7 +266,7 @@ public final class HclParser {
             }
             content.append(c);
         }
-        throw fault(from, "the text does not end");
+        throw fault(from, "unterminated string");
     }
 
     private int escaped() throws SyntaxException {
@@ -278,7 +283,7 @@ public final class HclParser {
             }
             default -> {
                 if (plain < 0) {
-                    throw fault(from, "unknown escape in a text");
+                    throw fault(from, "invalid escape sequence");
                 }
                 yield "\u0007\b\f\n\r\t\u000b\"\\".charAt(plain);
             }
@@ -290,27 +295,30 @@ public final class HclParser {
         for (int i = 0; i < length; i++) {
             int digit = at < source.length() ? Character.digit(source.charAt(at++), radix) : -1;
             if (digit < 0) {
-                throw fault(from, "an escape with too few digits");
+                throw fault(from, "escape sequence has too few digits");
             }
             value = value * radix + digit;
         }
         if (value > Character.MAX_CODE_POINT) {
-            throw fault(from, "an escape for no character");
+            throw fault(from, "escape sequence is not a valid code point");
         }
         return (int) value;
     }
 
-    /** {@code <<END} and lines up to {@code END}; {@code <<-END} takes the end's indent away. */
+    /**
+     * Parses a heredoc such as {@code <<END}. With {@code <<-END}, the indentation of the end
+     * marker is removed from each line.
+     */
     private String heredoc() throws SyntaxException {
         int from = at;
         if (take(HEREDOC).isEmpty()) {
-            throw fault(from, "found '<<', expected a word and a line's end behind it");
+            throw fault(from, "found '<<', expected a heredoc marker followed by a newline");
         }
         boolean indented = !matcher.group(1).isEmpty();
         String marker = matcher.group(2);
         Matcher end = Pattern.compile("(?md)^([ \\t]*)" + marker + "[ \\t\\r]*$").matcher(source);
         if (!end.find(at)) {
-            throw fault(from, "the text does not end: no line is " + marker);
+            throw fault(from, "unterminated heredoc: missing the end marker " + marker);
         }
         String content = source.substring(at, end.start()).replace("\r\n", "\n");
         at = end.end();
@@ -322,7 +330,7 @@ public final class HclParser {
                 : content;
     }
 
-    /** An error: another token was expected here. */
+    /** Returns the error for an unexpected token at the current position. */
     private SyntaxException unexpected(String expected) throws SyntaxException {
         int first = next();
         int from = at;
@@ -332,19 +340,17 @@ public final class HclParser {
         } else if (!word.isEmpty()) {
             word = shortened(word);
         } else if (first == END) {
-            word = "the end";
+            word = "the end of the input";
         } else if ("=,{}[]".indexOf(first) >= 0) {
             word = "'" + (char) first + "'";
         } else {
             String found = Character.toString(source.codePointAt(at));
-            return fault(from, "found " + found + ", texts stand in double quotes");
+            return fault(from, "found " + found + ", but strings must be in double quotes");
         }
         return fault(from, "found " + word + ", expected " + expected);
     }
 
-    /**
-     * A long token may be a key or a password without its quotes, so the message does not show it.
-     */
+    /** Hides a long token in an error message, because it may be an unquoted key or password. */
     private static String shortened(String word) {
         return word.length() <= 12 ? word : "…";
     }

@@ -6,15 +6,15 @@ import java.net.UnknownHostException;
 import java.util.Arrays;
 
 /**
- * What limits for each client count by: an IPv4 address, or the /64 network of an IPv6 address,
- * which one host has to itself.
+ * Identifies a client for per-client limits. A client is an IPv4 address or an IPv6 /64 network,
+ * because a single IPv6 host usually controls a whole /64.
  */
 public final class ClientKey {
     private static final int PREFIX_BYTES = 8;
 
     private ClientKey() {}
 
-    /** The same address for all that count as one client. */
+    /** Returns the address that represents the client to which {@code client} belongs. */
     public static InetAddress of(InetAddress client) {
         if (!(client instanceof Inet6Address)) {
             return client;
@@ -24,7 +24,7 @@ public final class ClientKey {
         try {
             return InetAddress.getByAddress(address);
         } catch (UnknownHostException e) {
-            throw new IllegalStateException(e); // only for a wrong length
+            throw new IllegalStateException(e); // The address has a valid length.
         }
     }
 

@@ -10,34 +10,37 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
 /**
- * Limits what all clients have under way at a time, and what one of them has. The constants are the
- * limits of this process. {@link ClientKey} says what one client is.
+ * Limits the concurrent use of a resource, both in total and for each client (see {@link
+ * ClientKey}). The constants are the quotas of this process. This class is thread-safe.
  */
 public final class ClientQuota {
     private static final long EIGHTH_OF_HEAP = Runtime.getRuntime().maxMemory() / 8;
     private static final int HALF_OF_CPUS =
             Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
-    /** Memory of a read that waits for a change: its request and its thread. */
+    /** The estimated memory of a blocking query on a server: its request and its thread. */
     private static final int WAITING_READ = 4 << 10;
 
-    /** The same with its connection and the objects of a request to the HTTP API. */
+    /** The estimated memory of a blocking HTTP request, including its connection. */
     private static final int WAITING_REQUEST = 12 << 10;
 
-    /** Copies of a request until its write is applied: as bytes, as text, as JSON, in the log. */
+    /**
+     * The estimated number of copies of a write that exist until it is applied: bytes, strings,
+     * JSON and the log entry.
+     */
     private static final int COPIES = 6;
 
-    /** Requests to the HTTP API that may wait for a change. */
+    /** The number of blocking HTTP requests. */
     public static final ClientQuota HTTP_READS =
             new ClientQuota(2 * EIGHTH_OF_HEAP / WAITING_REQUEST, Integer.MAX_VALUE);
 
-    /** Bytes of heads of requests beyond the usual size. */
+    /** The bytes of unusually large request headers. */
     public static final ClientQuota HTTP_HEADS = quarterEach(EIGHTH_OF_HEAP / 2);
 
-    /** Bytes of large bodies, until their requests are carried out. */
+    /** The bytes of large request bodies whose requests have not completed. */
     public static final ClientQuota HTTP_BODIES = quarterEach(EIGHTH_OF_HEAP / COPIES);
 
-    /** Large answers of the HTTP API that are being written. */
+    /** The number of large HTTP responses that are being written. */
     public static final ClientQuota HTTP_ANSWERS = quarterEach(16);
 
     /** Expensive reads in progress. One client may use half of the CPUs. */
@@ -49,8 +52,8 @@ public final class ClientQuota {
             new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
     /**
-     * Reads on port 8300 that wait for a change. A client may be an agent with all its
-     * applications.
+     * The number of blocking queries on port 8300. Here a client is an agent, including all
+     * applications that use it.
      */
     public static final ClientQuota RPC_READS =
             new ClientQuota(EIGHTH_OF_HEAP / WAITING_READ, 12_000);
@@ -61,18 +64,24 @@ public final class ClientQuota {
      */
     public static final ClientQuota FORWARDED_REQUESTS = quarterEach(EIGHTH_OF_HEAP / COPIES);
 
-    /** Bytes of large requests on port 8300, until they are answered. */
+    /** The bytes of large requests on port 8300 that have no response yet. */
     public static final ClientQuota RPC_REQUESTS =
             new ClientQuota(EIGHTH_OF_HEAP / COPIES, Integer.MAX_VALUE);
 
-    /** The same for Raft's, which must not wait for others. */
+    /**
+     * The bytes of large Raft requests. They have their own quota so that other requests cannot
+     * delay them.
+     */
     public static final ClientQuota RAFT_REQUESTS =
             new ClientQuota(EIGHTH_OF_HEAP, Integer.MAX_VALUE);
 
-    /** Large answers on port 8300 that are being written: to an agent as many as it may write. */
+    /**
+     * The number of large responses on port 8300 that are being written. Each agent's share equals
+     * {@link #HTTP_RESPONSES}.
+     */
     public static final ClientQuota RPC_ANSWERS = quarterEach(64);
 
-    /** Bytes of large messages of gossip, until they are understood. */
+    /** The bytes of large gossip messages that have not been decoded yet. */
     public static final ClientQuota GOSSIP_MESSAGES =
             new ClientQuota(EIGHTH_OF_HEAP / COPIES, Integer.MAX_VALUE);
 
@@ -83,8 +92,10 @@ public final class ClientQuota {
     private final Map<Object, Share> shares = new ConcurrentHashMap<>();
 
     /**
-     * @param all what all clients may have together
-     * @param each what one of them may have; a quarter is always left to others
+     * Creates a quota.
+     *
+     * @param total the limit for all clients together
+     * @param perClient the limit for one client, which is capped at three quarters of the total
      */
     ClientQuota(long all, long each) {
         this.all = new Semaphore((int) Math.min(all, Integer.MAX_VALUE), true);
@@ -95,7 +106,7 @@ public final class ClientQuota {
         return new ClientQuota(all, all / 4);
     }
 
-    /** What one client may have. It exists while somebody has a part of it, or waits for one. */
+    /** The quota of one client. It exists while the client holds or waits for a permit. */
     private static final class Share extends Semaphore {
         private static final long serialVersionUID = 1L;
 
@@ -106,7 +117,7 @@ public final class ClientQuota {
         }
     }
 
-    /** What a client has taken. Closed by any thread, once or more often. */
+    /** An acquired part of the quota. Any thread may close it, and closing is idempotent. */
     public final class Permit implements AutoCloseable {
         private final Object client;
         private final int amount;
@@ -127,11 +138,11 @@ public final class ClientQuota {
     }
 
     /**
-     * Takes a part, and waits for it for up to five seconds.
+     * Acquires a part of the quota, waiting for up to five seconds.
      *
-     * @param client whatever tells the clients apart, such as an {@link InetAddress}
-     * @param amount counts as all that a client may have when it is more
-     * @throws ApiException OVERLOADED when others did not free it in time
+     * @param client an object that identifies the client, such as an {@link InetAddress}
+     * @param amount the amount to acquire, which is capped at the per-client limit
+     * @throws ApiException with {@code OVERLOADED} if the wait times out
      */
     public Permit take(Object client, long amount) throws InterruptedException {
         Permit permit = take(client, amount, PATIENCE_NANOS);
@@ -141,13 +152,14 @@ public final class ClientQuota {
         return permit;
     }
 
-    /** The refusal while others have all. */
+    /** Returns the error for a request that exceeds a quota. */
     public static ApiException exhausted() {
         return new ApiException(
-                ApiException.Kind.OVERLOADED, "Too many large requests at once, try again later");
+                ApiException.Kind.OVERLOADED,
+                "Too many concurrent large requests, try again later");
     }
 
-    /** The same without waiting; null when it is not free. */
+    /** Acquires a part of the quota without waiting, or returns null if it is not available. */
     public @Nullable Permit tryTake(Object client, long amount) {
         try {
             return take(client, amount, 0);

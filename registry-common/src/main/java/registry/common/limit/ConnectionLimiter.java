@@ -11,9 +11,9 @@ import java.util.SequencedSet;
 import java.util.function.Consumer;
 
 /**
- * Limits the connections of a port, or what else many clients may have open. Beyond the limit the
- * client that has the most loses the one it has used longest ago. Clients count by {@link
- * ClientKey}. Used by any thread.
+ * Limits the number of connections, or of similar resources, in total and for each client (see
+ * {@link ClientKey}). When the total limit is reached, the least recently used connection of the
+ * client with the most connections is evicted. This class is thread-safe.
  */
 public final class ConnectionLimiter<T> {
     private final int most;
@@ -27,8 +27,9 @@ public final class ConnectionLimiter<T> {
     private int count;
 
     /**
-     * @param each how many a client may have
-     * @param end ends who has to go for another client; must not block
+     * Creates a limiter.
+     *
+     * @param onEvicted closes an evicted connection; must not block
      */
     public ConnectionLimiter(int most, int each, Consumer<T> end) {
         this.most = most;
@@ -36,7 +37,10 @@ public final class ConnectionLimiter<T> {
         this.end = end;
     }
 
-    /** Counts one, until {@link #leave}. False when this client has as many as it may. */
+    /**
+     * Counts a connection until it is {@linkplain #release released}. Returns false if the client
+     * is already at its limit.
+     */
     public boolean take(InetAddress client, T user) {
         T loser = null;
         synchronized (this) {
@@ -61,7 +65,7 @@ public final class ConnectionLimiter<T> {
         return true;
     }
 
-    /** It is used now; nothing happens when it has ended. */
+    /** Marks a connection as recently used. Does nothing if the connection has been released. */
     public synchronized void use(InetAddress client, T user) {
         SequencedSet<T> own = taken.get(ClientKey.of(client));
         if (own != null && own.contains(user)) {
@@ -69,7 +73,7 @@ public final class ConnectionLimiter<T> {
         }
     }
 
-    /** It has ended; called once or more often. */
+    /** Stops counting a connection. This method is idempotent. */
     public synchronized void leave(InetAddress client, T user) {
         taken.computeIfPresent(
                 ClientKey.of(client),

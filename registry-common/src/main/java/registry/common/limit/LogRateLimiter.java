@@ -5,13 +5,19 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Allows each line once in an interval, so that a fault that lasts does not fill the log. */
+/**
+ * Allows each log message once per interval, so that a persistent failure does not flood the log.
+ * This class is thread-safe.
+ */
 public final class LogRateLimiter {
     private static final int MAX_LINES = 1_000;
 
     private final long intervalNanos;
 
-    /** When each line was last logged, by its hash: a client may control the line's length. */
+    /**
+     * The time at which each message was last logged, by hash code. A client may control the length
+     * of a message.
+     */
     @GuardedBy("this")
     private final Map<Integer, Long> last = new HashMap<>();
 
@@ -20,7 +26,9 @@ public final class LogRateLimiter {
     }
 
     /**
-     * @param line whatever tells the lines apart
+     * Returns whether a message may be logged now.
+     *
+     * @param key a string that identifies the message
      */
     public synchronized boolean allows(String line) {
         long now = System.nanoTime();

@@ -11,15 +11,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A URL as Go reads it and as its HTTP client sends it, which takes more than {@link URI}: {@code
- * http://[127.0.0.1]/}, {@code http://:8500/}, and any character in path and query. Source:
- * pkg.go.dev/net/url, RFC 3986
+ * A URL as Go's {@code net/url} parses it and Go's HTTP client sends it. Go accepts more than
+ * {@link URI}: for example {@code http://[127.0.0.1]/}, {@code http://:8500/}, and any printable
+ * character in the path and query.
  *
- * @param scheme in small letters; empty for a reference without one
- * @param userInfo as it was written; null for none
- * @param authority host and port as a {@code Host} header names them; empty for none
- * @param path escaped, and empty when there is none
- * @param query as it was written, without the question mark; null for none
+ * @param scheme the scheme in lower case, or an empty string for a relative reference
+ * @param userInfo the user information as it was written, or null
+ * @param authority the host and port as in a {@code Host} header, or an empty string
+ * @param path the percent-encoded path, which may be empty
+ * @param query the query as it was written, without the question mark, or null
  */
 public record GoUrl(
         String scheme,
@@ -27,18 +27,21 @@ public record GoUrl(
         String authority,
         String path,
         @Nullable String query) {
-    /** Source: RFC 3986, appendix B */
+    /** The components of a URL. See RFC 3986, appendix B. */
     private static final Pattern PARTS =
             Pattern.compile(
                     "(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
 
-    /** Names have 253 characters at most; to encode longer ones takes long. */
+    /** Host names have at most 253 characters. The limit also bounds the cost of IDN encoding. */
     private static final int MAX_HOST = 300;
 
     private static final Pattern HOST =
             Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
 
-    /** Also one with a slash, which is not allowed; a port and a path with @ are none. */
+    /**
+     * Matches a password, even an invalid one that contains a slash. A port followed by a path with
+     * an {@code @} does not match.
+     */
     private static final Pattern PASSWORD =
             Pattern.compile("(?s)^((?:[^/:]*://)?+[^/?#:]*:)(?:[^/?#]*|(?![0-9]+[/?#]).*)@");
 
@@ -47,19 +50,21 @@ public record GoUrl(
     private static final String LEFT_IN_PATHS = PercentEncoding.IN_PATHS + "!'()*[]%";
 
     /**
-     * @throws IllegalArgumentException with what is wrong: {@code parse "a b:c": it has no scheme,
-     *     as http://}
+     * Parses a URL or a relative reference.
+     *
+     * @throws IllegalArgumentException if the URL is invalid. The message does not contain the
+     *     password.
      */
     public static GoUrl parse(String text) {
         Matcher parts = PARTS.matcher(text);
         if (!parts.matches() || text.chars().anyMatch(c -> c < ' ' || c == 0x7f)) {
-            throw fault(text, "a control character");
+            throw fault(text, "invalid control character in URL");
         }
         String scheme = parts.group(1) == null ? "" : parts.group(1).toLowerCase(Locale.ROOT);
         String authority = parts.group(2) == null ? "" : parts.group(2);
         String path = parts.group(3);
         if (scheme.isEmpty() && authority.isEmpty() && path.split("/", 2)[0].contains(":")) {
-            throw fault(text, "it has no scheme, as http://");
+            throw fault(text, "missing scheme, such as http://");
         }
         int at = authority.lastIndexOf('@');
         String user = at < 0 ? null : authority.substring(0, at);
@@ -67,7 +72,7 @@ public record GoUrl(
         if (host.length() > MAX_HOST
                 || !HOST.matcher(host).matches()
                 || NOT_IN_HOST.matcher(host).find()) {
-            throw fault(text, "no host, or no port behind it");
+            throw fault(text, "invalid host or port");
         }
         Matcher bad = BAD_ESCAPE.matcher(path);
         if (bad.find()) {
@@ -84,7 +89,9 @@ public record GoUrl(
         return new IllegalArgumentException("parse \"%s\": %s".formatted(quoted, why));
     }
 
-    /** Left as it is when every character of it may stand in a path; else escaped anew. */
+    /**
+     * Returns the path unchanged if all its characters are allowed, and otherwise encodes it again.
+     */
     private static String escaped(String path) {
         return path.chars().allMatch(c -> PercentEncoding.isPlain(c, LEFT_IN_PATHS))
                 ? path
@@ -92,15 +99,19 @@ public record GoUrl(
     }
 
     private static byte[] unescaped(String text) {
-        return Objects.requireNonNull(PercentEncoding.decode(text), "checked before");
+        return Objects.requireNonNull(
+                PercentEncoding.decode(text), "escapes were validated during parsing");
     }
 
-    /** A URL as messages show it, with {@code ***} for its password. */
+    /** Returns the URL with its password replaced by {@code ***}, for use in messages. */
     public static String withoutPassword(String url) {
         return PASSWORD.matcher(url).replaceFirst("$1***@");
     }
 
-    /** What to connect to: a name or an address without brackets; empty is this machine. */
+    /**
+     * Returns the host name or the IP address without brackets. An empty string means the local
+     * host.
+     */
     public String host() {
         String host = part(1);
         return host.startsWith("[")
@@ -108,7 +119,7 @@ public record GoUrl(
                 : host.chars().allMatch(c -> c < 0x80) ? host : IDN.toASCII(host);
     }
 
-    /** The port that is named; else the scheme's own. */
+    /** Returns the explicit port, or else the default port of the scheme. */
     public int port() {
         String port = part(2);
         if (port.isEmpty()) {
@@ -127,13 +138,16 @@ public record GoUrl(
         return part == null ? "" : part;
     }
 
-    /** Path and query as a request line has them. */
+    /** Returns the path and query for the request line. */
     public String target() {
         return (path.isEmpty() ? "/" : path)
                 + (query == null ? "" : "?" + query.replace(" ", "%20"));
     }
 
-    /** The {@code Authorization} that the URL itself asks for; null when it names no user. */
+    /**
+     * Returns the {@code Authorization} header for the URL's user information, or null if the URL
+     * has none.
+     */
     public @Nullable String authorization() {
         if (userInfo == null) {
             return null;
@@ -142,7 +156,7 @@ public record GoUrl(
         return "Basic " + Base64.getEncoder().encodeToString(account);
     }
 
-    /** Where a {@code Location} leads from here. */
+    /** Resolves the value of a {@code Location} header against this URL. */
     public GoUrl resolve(String location) {
         GoUrl to = parse(location);
         if (!to.scheme.isEmpty()) {
@@ -177,7 +191,7 @@ public record GoUrl(
         return joined.startsWith("/") ? joined : "/" + joined;
     }
 
-    /** The same without user and query. */
+    /** Converts this URL to a {@link URI} without the user information and the query. */
     public URI toUri() {
         String host = host();
         String shown = host.contains(":") ? "[" + host + "]" : host.isEmpty() ? "localhost" : host;
@@ -185,8 +199,7 @@ public record GoUrl(
         try {
             return URI.create(scheme + "://" + shown + port + path);
         } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException(
-                    "\"%s\" is no host that can be connected to".formatted(authority), e);
+            throw new IllegalArgumentException("invalid host \"%s\"".formatted(authority), e);
         }
     }
 }

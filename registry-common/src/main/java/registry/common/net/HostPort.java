@@ -7,9 +7,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.common.os.TextFiles;
 
-/** {@code host:port} or {@code [v6]:port}, as users name what to connect to. */
+/** A host and port that were written as {@code host:port} or {@code [v6]:port}. */
 public record HostPort(String host, int port) {
-    /** Known even on machines without {@code /etc/services}, of which these are lines. */
+    /** Entries of {@code /etc/services} that also work on hosts without that file. */
     private static final List<String> KNOWN =
             List.of(
                     "http 80/tcp",
@@ -21,18 +21,20 @@ public record HostPort(String host, int port) {
                     "domain 53/udp");
 
     /**
-     * Of TCP.
+     * Parses a TCP address.
      *
-     * @param defaultPort where the text names none; -1: it must
+     * @param defaultPort the port to use if the address has none, or -1 if a port is required
      */
     public static HostPort parse(String text, int defaultPort) throws IOException {
         return parse(text, "tcp", defaultPort);
     }
 
     /**
-     * @param network {@code tcp} or {@code udp}: ports may have the names that {@code
-     *     /etc/services} gives them there
-     * @throws IOException as in {@code dial tcp: address foo: missing port in address}
+     * Parses an address whose port is a number or a service name from {@code /etc/services}.
+     *
+     * @param network {@code tcp} or {@code udp}
+     * @throws IOException with Go's message, such as {@code dial tcp: address foo: missing port in
+     *     address}
      */
     public static HostPort parse(String text, String network, int defaultPort) throws IOException {
         int bracket = text.lastIndexOf(']');
@@ -70,7 +72,7 @@ public record HostPort(String host, int port) {
         return bare.isEmpty() ? "localhost" : bare;
     }
 
-    /** As {@code /etc/services} names it; some are known even on machines without that file. */
+    /** Returns the port of a named service, or null if the name is unknown. */
     private static @Nullable Integer named(String name, String network) {
         var lines = new ArrayList<>(TextFiles.lines(Path.of("/etc/services")));
         lines.addAll(KNOWN);

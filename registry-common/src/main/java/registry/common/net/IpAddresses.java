@@ -7,20 +7,25 @@ import java.net.InetSocketAddress;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** IP addresses in text, told from names without ever asking a resolver. */
+/**
+ * Parses and formats IP addresses. The methods that classify a string never perform a DNS lookup.
+ */
 public final class IpAddresses {
     private static final Pattern ZEROS = Pattern.compile("(?<![0-9a-f])0(:0(?![0-9a-f]))+");
 
     private IpAddresses() {}
 
-    /** Four decimal numbers; the shorter forms of inet_aton are none. */
+    /**
+     * Returns whether the string is an IPv4 address with four parts. The shorter forms of {@code
+     * inet_aton} are not accepted.
+     */
     public static boolean isV4(String text) {
         return text.chars().filter(c -> c == '.').count() == 3 && parses(text, Inet4Address.class);
     }
 
-    /** Colons and hexadecimal digits, without brackets; a zone may follow. */
+    /** Returns whether the string is an IPv6 address without brackets. A zone is allowed. */
     public static boolean isV6(String text) {
-        // A name with a port is common, and to refuse it below takes an exception.
+        // Rule out the common host:port form first, because a failed parse throws an exception.
         return text.indexOf(':') != text.lastIndexOf(':')
                 && !text.startsWith("[")
                 && (parses(text, Inet6Address.class) || parses(text, Inet4Address.class));
@@ -30,12 +35,17 @@ public final class IpAddresses {
         return isV4(text) || isV6(text);
     }
 
-    /** 0.0.0.0 or ::, which listen everywhere and can't be told to anybody. */
+    /**
+     * Returns whether the string is a wildcard address ({@code 0.0.0.0} or {@code ::}), which
+     * cannot be advertised.
+     */
     public static boolean isAny(String text) {
         return isIp(text) && InetAddress.ofLiteral(text).isAnyLocalAddress();
     }
 
-    /** As people write it: of IPv6 the longest run of zeros is left out. Source: RFC 5952 */
+    /**
+     * Formats an address. For IPv6, the longest run of zeros is compressed as RFC 5952 specifies.
+     */
     public static String shortest(InetAddress address) {
         String text = address.getHostAddress();
         if (!(address instanceof Inet6Address)) {
@@ -51,12 +61,12 @@ public final class IpAddresses {
                 : text.replaceFirst("(^|:)" + longest + "(:|$|(?=%))", "::");
     }
 
-    /** An address or name with a port behind it; IPv6 stands in brackets. */
+    /** Joins a host and a port. An IPv6 address is enclosed in brackets. */
     public static String withPort(String host, int port) {
         return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;
     }
 
-    /** The address that {@link #withPort} has written. */
+    /** Parses the output of {@link #withPort}. */
     public static InetSocketAddress socketAddress(String text) {
         int colon = text.lastIndexOf(':');
         return new InetSocketAddress(
@@ -64,7 +74,7 @@ public final class IpAddresses {
                 Integer.parseInt(text.substring(colon + 1)));
     }
 
-    /** What stands in brackets, as IPv6 before a port; any other text as it is. */
+    /** Removes the brackets around an IPv6 address. Other strings are returned unchanged. */
     public static String withoutBrackets(String text) {
         return text.startsWith("[") && text.endsWith("]")
                 ? text.substring(1, text.length() - 1)

@@ -3,15 +3,15 @@ package registry.common.net;
 import java.net.InetAddress;
 
 /**
- * A range of addresses, as {@code 10.0.0.0/8} names it.
+ * An IP network in CIDR notation, such as {@code 10.0.0.0/8}.
  *
- * @param bits how many of the address's first bits count
+ * @param bits the prefix length
  */
 public record IpNetwork(InetAddress address, int bits) {
     /**
-     * An address alone is a network of one.
+     * Parses a network. An address without a prefix length is a network of one address.
      *
-     * @throws IllegalArgumentException when the text is none
+     * @throws IllegalArgumentException if the address or the prefix length is invalid
      */
     public static IpNetwork parse(String text) {
         int slash = text.indexOf('/');
@@ -19,12 +19,15 @@ public record IpNetwork(InetAddress address, int bits) {
         int all = address.getAddress().length * 8;
         int bits = slash < 0 ? all : Integer.parseInt(text.substring(slash + 1));
         if (bits < 0 || bits > all) {
-            throw new IllegalArgumentException("prefix length " + bits);
+            throw new IllegalArgumentException("invalid prefix length " + bits);
         }
         return new IpNetwork(address, bits);
     }
 
-    /** Addresses of the other family are never in it. */
+    /**
+     * Returns whether the network contains the address. An address of the other IP version is never
+     * contained.
+     */
     public boolean contains(InetAddress other) {
         byte[] own = address.getAddress();
         byte[] bytes = other.getAddress();

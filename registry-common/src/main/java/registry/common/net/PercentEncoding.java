@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
-/** The escapes of URLs, {@code %2F}. Source: RFC 3986 */
+/** The percent-encoding of URLs. See RFC 3986, section 2.1. */
 public final class PercentEncoding {
     private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
@@ -14,11 +14,7 @@ public final class PercentEncoding {
 
     private PercentEncoding() {}
 
-    /**
-     * Escapes all but ASCII's letters and digits.
-     *
-     * @param kept other characters that stay as they are
-     */
+    /** Encodes every byte except ASCII letters, digits and the characters in {@code allowed}. */
     static String encode(byte[] text, String kept) {
         var out = new StringBuilder(text.length + 16);
         for (byte b : text) {
@@ -31,17 +27,19 @@ public final class PercentEncoding {
         return out.toString();
     }
 
-    /** A path, in which all is escaped that Go's URL.EscapedPath escapes. */
+    /** Encodes a path as Go's {@code URL.EscapedPath} does. */
     public static String path(String path) {
         return encode(path.getBytes(StandardCharsets.UTF_8), IN_PATHS);
     }
 
-    /** A parameter's name or value, escaped as Go's url.QueryEscape does. */
+    /** Encodes the name or value of a query parameter as Go's {@code url.QueryEscape} does. */
     public static String query(String text) {
         return encode(text.getBytes(StandardCharsets.UTF_8), UNRESERVED + " ").replace(' ', '+');
     }
 
-    /** Whether a character is a letter or digit of ASCII, or one of {@code others}. */
+    /**
+     * Returns whether a character is an ASCII letter, an ASCII digit, or one of {@code allowed}.
+     */
     static boolean isPlain(int c, String others) {
         return c >= 'a' && c <= 'z'
                 || c >= 'A' && c <= 'Z'
@@ -49,7 +47,7 @@ public final class PercentEncoding {
                 || others.indexOf(c) >= 0;
     }
 
-    /** The bytes that a text stands for; null when an escape is broken. */
+    /** Decodes a string, or returns null if it contains an invalid escape. */
     public static byte @Nullable [] decode(String text) {
         byte[] in = text.getBytes(StandardCharsets.UTF_8);
         var out = new ByteArrayOutputStream(in.length);

@@ -1,4 +1,4 @@
-/** IP addresses, networks and ports, as people write them. */
+/** Parsing and formatting of IP addresses, networks, ports and URLs. */
 @NullMarked
 package registry.common.net;
 

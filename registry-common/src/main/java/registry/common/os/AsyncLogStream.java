@@ -19,8 +19,9 @@ import java.util.function.LongConsumer;
 import java.util.function.UnaryOperator;
 
 /**
- * An output for a log, written by a thread of its own. While its reader takes nothing a thousand
- * writes are kept; more are dropped and counted, as are those that fail.
+ * A log output that never blocks the caller. A dedicated thread performs the writes. If the
+ * destination stalls, up to 1,000 writes are queued. Further writes, and writes that fail, are
+ * dropped and counted.
  */
 public final class AsyncLogStream extends OutputStream {
     private static final int MAX_WRITES = 1_000;
@@ -42,8 +43,10 @@ public final class AsyncLogStream extends OutputStream {
                     (write, full) -> dropped.incrementAndGet());
 
     /**
-     * @param out only used by one thread
-     * @param onDropped told how many writes were dropped, when the others have succeeded; may log
+     * Creates a stream.
+     *
+     * @param out the destination, which only the writer thread uses
+     * @param onDropped receives the number of dropped writes after the queue has drained; may log
      */
     public AsyncLogStream(OutputStream out, LongConsumer onDropped) {
         this.out = out;
@@ -51,12 +54,12 @@ public final class AsyncLogStream extends OutputStream {
         ALL.add(this);
     }
 
-    /** Sets what becomes of each text before it is written. */
+    /** Sets a transformation that all streams apply to each write. */
     public static void setForm(UnaryOperator<byte[]> change) {
         form = change;
     }
 
-    /** Makes standard output and standard error of this process such outputs. */
+    /** Replaces {@code System.out} and {@code System.err} with asynchronous streams. */
     public static void replaceStandardOutputs(LongConsumer onDropped) {
         System.setOut(printer(FileDescriptor.out, onDropped));
         System.setErr(printer(FileDescriptor.err, onDropped));
@@ -68,7 +71,9 @@ public final class AsyncLogStream extends OutputStream {
         return new PrintStream(output, false, StandardCharsets.UTF_8);
     }
 
-    /** Waits at most a second for each output: to be called before a process is halted. */
+    /**
+     * Waits up to one second per stream for the queued writes. Call this before the process halts.
+     */
     public static void awaitWritten() {
         try {
             for (AsyncLogStream output : ALL) {
@@ -77,7 +82,7 @@ public final class AsyncLogStream extends OutputStream {
                 }
             }
         } catch (InterruptedException | ExecutionException | TimeoutException e) {
-            // Nobody reads: what is left is lost.
+            // The destination has stalled, so the remaining writes are lost.
         }
     }
 
@@ -101,7 +106,8 @@ public final class AsyncLogStream extends OutputStream {
             dropped.incrementAndGet();
             return;
         }
-        // While others wait there may be no room for the line that tells of them.
+        // Wait until the queue is empty, so that the report of the dropped writes is not dropped
+        // itself.
         if (dropped.get() > 0 && writer.getQueue().isEmpty()) {
             onDropped.accept(dropped.getAndSet(0));
         }

@@ -20,11 +20,11 @@ import java.util.Comparator;
 import java.util.Objects;
 import java.util.Set;
 
-/** Changes of files that a crash or a power cut does not undo or leave half done. */
+/** File operations that are atomic and durable (fsync) across crashes and power failures. */
 public final class DurableFiles {
     private DurableFiles() {}
 
-    /** Makes a directory with all its parents, so that their names survive a power cut. */
+    /** Creates a directory and its missing parents, and fsyncs each new directory entry. */
     public static void createDurably(Path dir) throws IOException {
         if (Files.isDirectory(dir)) {
             return;
@@ -39,7 +39,7 @@ public final class DurableFiles {
         }
     }
 
-    /** Makes the names in a directory survive a power cut. */
+    /** Fsyncs a directory, which makes its entries durable. */
     public static void syncDirectory(Path dir) throws IOException {
         try (var channel = FileChannel.open(dir, StandardOpenOption.READ)) {
             channel.force(true);
@@ -47,8 +47,8 @@ public final class DurableFiles {
     }
 
     /**
-     * Replaces a file by {@code content}, in a directory that is made if need be: after a crash at
-     * any moment it has the old content or the new one. Only its owner can read it.
+     * Atomically replaces a file and creates its directory if necessary. After a crash, the file
+     * has either the old or the new content. Only the owner can read the file.
      */
     public static void replace(Path file, byte[] content) throws IOException {
         replace(file, content, PrivateFiles.OWNER_ONLY);
@@ -79,7 +79,7 @@ public final class DurableFiles {
             }
             channel.force(true);
         } catch (IOException e) {
-            // A disk that is full should not keep the half, too.
+            // Do not leave a partial file on a full disk.
             Files.deleteIfExists(fresh);
             throw e;
         }
@@ -90,29 +90,30 @@ public final class DurableFiles {
     }
 
     /**
-     * Opens a file to read it; Java opens directories, too, whose first read fails without a name.
+     * Opens a file for reading. A directory is rejected here, because the JDK would fail on the
+     * first read with a message that lacks the path.
      */
     public static InputStream open(Path file) throws IOException {
         if (Files.isDirectory(file)) {
-            throw new FileSystemException(file.toString(), null, "it is a directory");
+            throw new FileSystemException(file.toString(), null, "is a directory");
         }
         return Files.newInputStream(file);
     }
 
-    /** Which file could not be used, and why; of any other exception the message. */
+    /** Returns an error message that names the file, if the exception has one, and the reason. */
     public static String explain(Exception cause) {
         return cause instanceof FileSystemException e && e.getFile() != null
                 ? e.getFile() + ": " + reason(e)
                 : reason(cause);
     }
 
-    /** Why a file could not be used, without its name. */
+    /** Returns the reason for a failure, without the name of the file. */
     public static String reason(Exception cause) {
         return switch (cause) {
             case UncheckedIOException e -> explain(Objects.requireNonNull(e.getCause()));
             case NoSuchFileException e -> "no such file or directory";
             case AccessDeniedException e -> "permission denied";
-            case FileAlreadyExistsException e -> "it exists and is no directory";
+            case FileAlreadyExistsException e -> "exists and is not a directory";
             case NotDirectoryException e -> "not a directory";
             case DirectoryNotEmptyException e -> "the directory is not empty";
             case FileSystemException e when e.getReason() != null -> e.getReason();
@@ -120,7 +121,7 @@ public final class DurableFiles {
         };
     }
 
-    /** Removes a directory with all that is in it, if it is there. */
+    /** Deletes a directory recursively. Does nothing if it does not exist. */
     public static void deleteTree(Path root) throws IOException {
         if (!Files.exists(root)) {
             return;

@@ -7,27 +7,30 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * How many files and connections this process may have open. A database that can't open its next
- * file ends the process, so clients must not take all.
+ * Divides the process's file descriptors among its ports. Clients must not use up all descriptors,
+ * because the agent exits if its database cannot open a file.
  */
 public final class FileDescriptorLimit {
     private static final Pattern LIMIT = Pattern.compile("(?m)^Max open files\\s+(\\d+)");
 
-    /** The libraries and the database of a small server have eighty open. */
+    /**
+     * The descriptors reserved for the process. The jars and the database of a small server use
+     * about 80.
+     */
     private static final int OWN = 128;
 
     private FileDescriptorLimit() {}
 
     /**
-     * The connections that all clients of one port may have together.
+     * Returns the connection limit of one port.
      *
-     * @param sixteenths of what all ports may have
+     * @param sixteenths the port's share of the available descriptors, in sixteenths
      */
     public static int share(int sixteenths) {
         return Math.max(16, limit() - OWN) / 16 * sixteenths;
     }
 
-    /** Source: proc_pid_limits(5). */
+    /** Returns the soft limit on open files. See proc_pid_limits(5). */
     private static int limit() {
         try {
             Matcher limit = LIMIT.matcher(Files.readString(Path.of("/proc/self/limits")));
@@ -35,7 +38,7 @@ public final class FileDescriptorLimit {
                 return (int) Math.min(Integer.MAX_VALUE, Long.parseLong(limit.group(1)));
             }
         } catch (IOException e) {
-            // As without a limit.
+            // Assume that there is no limit.
         }
         return Integer.MAX_VALUE;
     }

@@ -8,18 +8,18 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * How much of the heap is in use for good. Only a full collection can tell: what has grown old
- * since the last one may be garbage. All sizes are bytes.
+ * Measures the live data in the heap. Only a full collection gives an exact value, because objects
+ * that were promoted since the last one may be garbage. All sizes are in bytes.
  */
 public final class HeapMonitor {
     /**
-     * The generation of old objects.
+     * The usage of the old generation.
      *
-     * @param live in use after the last full collection
+     * @param live the usage after the last full collection
      */
     public record Old(long used, long live) {}
 
-    /** New objects have this much for themselves, see lib/launcher.sh. */
+    /** The maximum size of the young generation, which lib/launcher.sh sets. */
     private static final long NEW = 24 << 20;
 
     private static final Runtime JVM = Runtime.getRuntime();
@@ -41,8 +41,10 @@ public final class HeapMonitor {
     private long lookAgain;
 
     /**
-     * @param max largest size of the old generation
-     * @param used of the whole heap; is asked often
+     * Creates a monitor.
+     *
+     * @param max the maximum size of the old generation
+     * @param used supplies the usage of the whole heap; must be cheap to call
      */
     public HeapMonitor(
             long max,
@@ -62,7 +64,7 @@ public final class HeapMonitor {
         return PROCESS;
     }
 
-    /** Loads the JVM's management, which takes 0.2 s of CPU. */
+    /** A holder class that defers loading JMX, which takes 0.2 s of CPU time. */
     private static final class Pool {
         static final MemoryPoolMXBean OLD =
                 ManagementFactory.getMemoryPoolMXBeans().stream()
@@ -75,12 +77,15 @@ public final class HeapMonitor {
         }
     }
 
-    /** The largest size of what lives long. */
+    /** Returns the maximum size of the old generation. */
     public long max() {
         return max;
     }
 
-    /** What was in use after the last collection, in percent; 0 while it is less than a quarter. */
+    /**
+     * Returns the live data after the last collection as a percentage of {@link #max()}, or 0 if
+     * less than a quarter of the heap is in use.
+     */
     public int percent() {
         if (used.getAsLong() < max / 4) {
             return 0;
@@ -89,7 +94,10 @@ public final class HeapMonitor {
         return (int) (100 * Math.min(now.used, now.live) / max);
     }
 
-    /** Whether more than {@code limit} is in use. Collects the heap if only that can tell. */
+    /**
+     * Returns whether the live data exceeds {@code limit}. Runs a full collection if the result is
+     * otherwise uncertain.
+     */
     public boolean checkExceeds(long limit) {
         return used.getAsLong() > limit && measure(limit);
     }
@@ -104,14 +112,17 @@ public final class HeapMonitor {
             long begun = nanoTime.getAsLong();
             collection.run();
             long ended = nanoTime.getAsLong();
-            // A heap that stays full costs a fiftieth of the time.
+            // Spend at most 2% of the time on collections while the heap stays full.
             lookAgain = ended + 50 * (ended - begun);
             now = old.get();
         }
         return Math.min(now.used, now.live) > limit;
     }
 
-    /** What to set so that {@code bytes} may live long, in steps of 64 MB. */
+    /**
+     * Returns the {@code REGISTRY_HEAP} setting for the given size, rounded up to a multiple of 64
+     * MB.
+     */
     public static String setting(long bytes) {
         return "REGISTRY_HEAP=" + ((bytes >> 26) + 1) * 64 + "m";
     }

@@ -9,15 +9,17 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** What the launcher and the JVM have changed for this process alone. */
+/**
+ * Hides the changes that the launcher and the JVM make to the process name, environment and limits.
+ */
 public final class HostEnvironment {
     private static final String KEPT = "REGISTRY_HOST_";
 
     private HostEnvironment() {}
 
     /**
-     * Lets {@code pidof}, {@code ps} and others show the command that was called, with the
-     * arguments of its main class, not Java with its options.
+     * Changes the process name and command line, so that {@code ps} and {@code pidof} show the
+     * launcher's name and arguments instead of the JVM's.
      */
     public static void takeName(Class<?> main) {
         String name = System.getProperty("registry.command", "java");
@@ -30,7 +32,7 @@ public final class HostEnvironment {
             }
             String command = name + java.substring(at + main.getName().length());
             String stat = Files.readString(Path.of("/proc/self/stat"), ISO_8859_1);
-            // Source: proc(5), arg_start
+            // This is the arg_start field; see proc(5).
             String start = stat.substring(stat.lastIndexOf(')') + 2).split(" ")[45];
             try (var memory = new RandomAccessFile("/proc/self/mem", "rw")) {
                 memory.seek(Long.parseLong(start));
@@ -38,14 +40,17 @@ public final class HostEnvironment {
                 memory.write((command + rest).getBytes(ISO_8859_1));
             }
         } catch (IOException e) {
-            // Only Linux has these files, and it may not let us write them.
+            // These files exist only on Linux and may not be writable.
         }
     }
 
-    /** Gives a program the variables and limits as they were when the launcher was called. */
+    /**
+     * Configures a child process with the environment and open file limit that the launcher was
+     * started with.
+     */
     public static ProcessBuilder restore(ProcessBuilder program) {
         Map<String, String> environment = program.environment();
-        environment.remove("PWD"); // set by the launcher's shell
+        environment.remove("PWD"); // The launcher's shell sets this variable.
         Map.copyOf(environment)
                 .forEach((name, value) -> {
                     if (name.startsWith(KEPT)) {

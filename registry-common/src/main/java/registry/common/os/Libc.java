@@ -5,7 +5,7 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemoryLayout;
 import java.lang.invoke.MethodHandle;
 
-/** Functions of the C library; the launcher allows native access. */
+/** Looks up functions of the C library. The launcher enables native access. */
 public final class Libc {
     private Libc() {}
 

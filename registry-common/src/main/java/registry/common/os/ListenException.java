@@ -2,12 +2,14 @@ package registry.common.os;
 
 import java.io.IOException;
 
-/** Says which address can't be listened on, which setting chose it, and what to do. */
+/** A failure to bind a listener. The message names the setting, the address and a remedy. */
 public final class ListenException extends IOException {
     private static final long serialVersionUID = 1;
 
     /**
-     * @param setting such as {@code ports.http}
+     * Creates the exception.
+     *
+     * @param setting the configuration key of the port, such as {@code ports.http}
      * @param network {@code tcp} or {@code udp}
      */
     public ListenException(
@@ -26,9 +28,9 @@ public final class ListenException extends IOException {
     private static String explained(String reason) {
         return switch (reason) {
             case "Address already in use" ->
-                    reason + ": end the program that uses it, or choose another port";
+                    reason + ": stop the process that uses the port, or choose another port";
             case "Cannot assign requested address" ->
-                    reason + ": this machine does not have that address";
+                    reason + ": no network interface of this host has that address";
             case "Permission denied" ->
                     reason + ": ports below 1024 need root or CAP_NET_BIND_SERVICE";
             default -> reason;

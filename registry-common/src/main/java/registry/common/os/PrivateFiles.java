@@ -11,7 +11,7 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/** Files and directories that only their owner can use, since they hold tokens or keys. */
+/** Creates files and directories that only their owner can access, for tokens and keys. */
 public final class PrivateFiles {
     public static final FileAttribute<?> OWNER_ONLY =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
@@ -19,8 +19,8 @@ public final class PrivateFiles {
     private PrivateFiles() {}
 
     /**
-     * Makes a file, in the place of one that has its name. A link is removed, not followed, so
-     * nobody can prepare where the content goes.
+     * Creates a file, replacing any existing one. An existing symbolic link is removed rather than
+     * followed, so that another user cannot redirect the content.
      */
     public static OutputStream create(Path file) throws IOException {
         Files.deleteIfExists(file);
@@ -32,8 +32,8 @@ public final class PrivateFiles {
     }
 
     /**
-     * Makes a directory that survives a power cut, or closes one that others can enter. One that
-     * belongs to somebody else stays as it is.
+     * Durably creates a directory, or restricts the permissions of an existing one. A writable
+     * directory that belongs to another user is left unchanged.
      */
     public static void createDirectory(Path dir) throws IOException {
         DurableFiles.createDurably(dir);

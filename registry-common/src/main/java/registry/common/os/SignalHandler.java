@@ -12,31 +12,32 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs something at a signal. Java offers this only by {@code sun.misc.Signal}, which is called by
- * reflection: javac warns of the name itself, the warning can't be suppressed, and warnings are
- * errors here.
+ * Installs signal handlers through {@code sun.misc.Signal}. The class is accessed by reflection,
+ * because javac reports a warning for it that cannot be suppressed, and the build treats warnings
+ * as errors.
  */
 public final class SignalHandler {
     /**
-     * The JVM leaves these ignored when its starter ignored them, as {@code nohup} and a script's
-     * background job do. It has noted the handler all the same: only the system does not know.
+     * The signals that the JVM leaves ignored if they were ignored at startup, as under {@code
+     * nohup} or in a script's background job. The JVM records the handler but does not register it
+     * with the kernel.
      */
     private static final Set<String> LEFT_IGNORED = Set.of("HUP", "INT", "TERM");
 
-    /** A signal that does nothing unless it is handled. */
+    /** A signal that is ignored by default, and can therefore be used temporarily. */
     private static final String SPARE = "URG";
 
-    /** More than {@code struct sigaction} has on any system. */
+    /** An upper bound on the size of {@code struct sigaction}. */
     private static final int MAX_ACTION_BYTES = 512;
 
     private SignalHandler() {}
 
     /**
-     * Runs {@code action} at each signal, on a thread of the JVM; also when whoever started this
-     * process had the signal ignored. Signals that come before the next run has begun are one.
+     * Runs {@code action} on a JVM thread whenever the signal arrives, even if the signal was
+     * ignored at startup. Signals that arrive before the next run starts are coalesced.
      *
-     * @param signal without SIG, as in HUP
-     * @throws ReflectiveOperationException when this JVM can't handle the signal
+     * @param signal the name without the SIG prefix, such as {@code HUP}
+     * @throws ReflectiveOperationException if the JVM cannot handle the signal
      */
     public static void install(String signal, Runnable action) throws ReflectiveOperationException {
         var waits = new AtomicBoolean();
@@ -62,7 +63,9 @@ public final class SignalHandler {
     }
 
     /**
-     * @param handler what this method has returned; null to ignore the signal
+     * Replaces the handler of a signal and returns the previous handler.
+     *
+     * @param handler a handler that this method returned earlier, or null to ignore the signal
      */
     public static Object replace(String signal, @Nullable Object handler)
             throws ReflectiveOperationException {
@@ -88,7 +91,7 @@ public final class SignalHandler {
         return Class.forName("sun.misc.SignalHandler").getField("SIG_IGN").get(null);
     }
 
-    /** Has the system call for the second signal what it calls for the first. */
+    /** Copies the kernel's disposition of one signal to another. */
     private static void copyAction(int from, int to) throws ReflectiveOperationException {
         MethodHandle sigaction = Libc.function("sigaction", JAVA_INT, JAVA_INT, ADDRESS, ADDRESS);
         try (Arena arena = Arena.ofConfined()) {
@@ -99,7 +102,8 @@ public final class SignalHandler {
                 throw new IllegalStateException("sigaction failed");
             }
         } catch (Throwable e) {
-            throw new ReflectiveOperationException("the signal stays ignored", e);
+            throw new ReflectiveOperationException(
+                    "failed to install a handler for an ignored signal", e);
         }
     }
 }

@@ -9,11 +9,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 
-/** Small texts of the system and of this program. */
+/** Reads small text files and class path resources. */
 public final class TextFiles {
     private TextFiles() {}
 
-    /** The lines of a file; none when it can't be read. */
+    /** Returns the lines of a file, or an empty list if the file cannot be read. */
     public static List<String> lines(Path file) {
         try {
             return Files.readAllLines(file);
@@ -22,7 +22,7 @@ public final class TextFiles {
         }
     }
 
-    /** The text of a file that was packaged beside a class. */
+    /** Returns the content of a UTF-8 resource in the package of {@code owner}. */
     public static String resource(Class<?> owner, String name) {
         try (InputStream in = Objects.requireNonNull(owner.getResourceAsStream(name))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);

@@ -1,3 +1,3 @@
-/** What Java offers only with much code: files that survive a power cut, signals, digests. */
+/** Operating system helpers: durable and private files, signals, process limits and heap usage. */
 @org.jspecify.annotations.NullMarked
 package registry.common.os;

@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 import registry.common.os.Libc;
 
 /**
- * Systemd's notify protocol: datagrams to the socket that {@code NOTIFY_SOCKET} names. The JDK has
- * no datagrams for UNIX sockets, so three functions of the C library are called; without {@code
- * NOTIFY_SOCKET} nothing of that is loaded. Source: sd_notify(3). Safe for any thread.
+ * Implements systemd's notification protocol, sd_notify(3), which sends datagrams to the socket in
+ * {@code NOTIFY_SOCKET}. The JDK has no Unix datagram sockets, so this class calls the C library.
+ * No native code is loaded if the variable is unset. This class is thread-safe.
  */
 public final class SystemdNotifier {
     private static final int AF_UNIX = 1;
@@ -46,9 +46,11 @@ public final class SystemdNotifier {
     private long lastAlive = System.nanoTime();
 
     /**
-     * @param environment what systemd gave: {@code NOTIFY_SOCKET}, {@code WATCHDOG_USEC} and {@code
+     * Creates a notifier.
+     *
+     * @param environment the source of {@code NOTIFY_SOCKET}, {@code WATCHDOG_USEC} and {@code
      *     WATCHDOG_PID}
-     * @param warnings gets one line if systemd can't be told anything
+     * @param warnings receives one message if notifications fail permanently
      */
     public SystemdNotifier(Map<String, String> environment, long pid, Consumer<String> warnings) {
         this.warnings = warnings;
@@ -63,7 +65,7 @@ public final class SystemdNotifier {
                 watched.equals(Long.toString(pid)) ? period(environment.get("WATCHDOG_USEC")) : 0;
     }
 
-    /** For this process, by its own environment. */
+    /** Returns a notifier that uses the environment of this process. */
     public static SystemdNotifier ofThisProcess(Consumer<String> warnings) {
         return new SystemdNotifier(System.getenv(), ProcessHandle.current().pid(), warnings);
     }
@@ -76,19 +78,19 @@ public final class SystemdNotifier {
         }
     }
 
-    /** Whether anybody listens. */
+    /** Returns whether systemd expects notifications. */
     public boolean isOn() {
         return address.length > 0;
     }
 
-    /** How long systemd waits for a sign of life before it ends the process; zero for ever. */
+    /** Returns the watchdog timeout, or zero if the watchdog is disabled. */
     public Duration watchdog() {
         return isOn() ? Duration.ofNanos(watchdogNanos) : Duration.ZERO;
     }
 
     /**
-     * Says at the first call that the service is ready, and then that it is alive. To be called
-     * more often than a third of {@link #watchdog}.
+     * Reports readiness on the first call, and sends watchdog keep-alives on later calls. Call this
+     * at least three times per {@link #watchdog} timeout.
      */
     public synchronized void alive() {
         long now = System.nanoTime();
@@ -99,7 +101,10 @@ public final class SystemdNotifier {
         }
     }
 
-    /** Sets the line that {@code systemctl status} shows; an unchanged one is not sent again. */
+    /**
+     * Sets the status line that {@code systemctl status} shows. An unchanged line is not sent
+     * again.
+     */
     public synchronized void status(String text) {
         String line = text.replace('\n', ' ');
         if (!line.equals(status) && send("STATUS=" + line)) {
@@ -107,13 +112,15 @@ public final class SystemdNotifier {
         }
     }
 
-    /** Says that the configuration is being read again; {@link #reloaded} has to follow. */
+    /**
+     * Reports that a configuration reload has started. The caller must then call {@link #reloaded}.
+     */
     public void reloading() {
         // System.nanoTime is CLOCK_MONOTONIC on Linux.
         send("RELOADING=1\nMONOTONIC_USEC=" + System.nanoTime() / 1000);
     }
 
-    /** Says that the service is ready again after {@link #reloading}. */
+    /** Reports that the service is ready again after {@link #reloading}. */
     public void reloaded() {
         send("READY=1");
     }
@@ -122,7 +129,9 @@ public final class SystemdNotifier {
         send("STOPPING=1");
     }
 
-    /** False when the message was not taken, as while systemd itself is started again. */
+    /**
+     * Sends a message. Returns false if it should be retried, for example while systemd restarts.
+     */
     private synchronized boolean send(String message) {
         if (address.length == 0 || broken) {
             return true;
@@ -135,7 +144,8 @@ public final class SystemdNotifier {
             MemorySegment.copy(address, 0, to, JAVA_BYTE, PATH_OFFSET, address.length);
             byte[] text = message.getBytes(StandardCharsets.UTF_8);
             MemorySegment body = arena.allocateFrom(JAVA_BYTE, text);
-            // An abstract name ends with the length, a path with a zero that is there already.
+            // The length of a path includes its terminating zero. An abstract name has no
+            // terminator.
             int length = PATH_OFFSET + address.length + (address[0] == 0 ? 0 : 1);
             long sent =
                     (long)
@@ -145,7 +155,7 @@ public final class SystemdNotifier {
             return sent >= 0 && closed == 0;
         } catch (Throwable e) {
             broken = true;
-            warnings.accept("systemd can't be notified: " + e);
+            warnings.accept("failed to notify systemd: " + e);
             return true;
         }
     }

@@ -1,4 +1,4 @@
-/** What a program says to systemd when it runs as a service. */
+/** Readiness, status and watchdog notifications for systemd. */
 @NullMarked
 package registry.common.systemd;
 

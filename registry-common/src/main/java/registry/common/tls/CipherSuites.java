@@ -7,17 +7,19 @@ import java.util.Set;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 
-/** Cipher suites as {@code tls_cipher_suites} names them. */
+/** Resolves the cipher suite names in {@code tls_cipher_suites}. */
 public final class CipherSuites {
     private static final String TLS_13 = "^TLS_(AES|CHACHA20)_.*";
 
     private CipherSuites() {}
 
     /**
-     * The suites to enable: all of TLS 1.3, which can't be chosen, and the named ones for TLS 1.2.
+     * Returns the suites to enable: all TLS 1.3 suites, which are not configurable, and the named
+     * TLS 1.2 suites.
      *
-     * @param names may lack the {@code _SHA256} that Go leaves out; none stand for the default
-     * @throws IOException when the runtime has no suite of that name
+     * @param names the suites, with or without the {@code _SHA256} suffix that Go omits. An empty
+     *     list selects the JDK's defaults without RSA key exchange.
+     * @throws IOException if the JDK does not support a suite
      */
     public static String[] enabled(SSLContext context, List<String> names) throws IOException {
         if (names.isEmpty()) {
@@ -36,7 +38,8 @@ public final class CipherSuites {
             String suite = supported.contains(name) ? name : name + "_SHA256";
             if (!supported.contains(suite)) {
                 throw new IOException(
-                        "tls_cipher_suites: \"%s\" is not known, expected names such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"
+                        ("tls_cipher_suites: unknown cipher suite \"%s\", expected a name such "
+                                        + "as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256")
                                 .formatted(name));
             }
             enabled.add(suite);

@@ -25,12 +25,12 @@ import org.jspecify.annotations.Nullable;
 import registry.common.net.GoUrl;
 
 /**
- * TLS of a client of the HTTP API: which agents it trusts, and how it identifies itself. Files that
- * have changed are read again at the next connection; while they can't be used the last good ones
- * stay in use.
+ * The TLS configuration of an HTTP client: the CAs that it trusts and its client certificate.
+ * Changed files are reloaded for the next connection. If the new files are invalid, the last valid
+ * ones stay in use.
  */
 public final class ClientTls {
-    /** Trusts the authorities that the system trusts, and has no certificate of its own. */
+    /** Trusts the system's CAs and has no client certificate. */
     public static final ClientTls DEFAULT =
             new ClientTls(
                     TlsFiles.NONE,
@@ -43,7 +43,7 @@ public final class ClientTls {
 
     private final TlsFiles files;
 
-    /** The same, with the system's authorities if there are no others. */
+    /** The configured files, with the system's CAs if no CA is configured. */
     private final TlsFiles complete;
 
     private final boolean verify;
@@ -52,18 +52,19 @@ public final class ClientTls {
     private volatile @Nullable Current current;
     private volatile boolean accepted;
 
-    /** What a user sets each part with, for messages that say what to do. */
+    /** The names of the flags or settings for each part, for use in error messages. */
     public record Options(String ca, String certificate, String key, String serverName) {}
 
-    /**
-     * @param version times of the files
-     */
+    /** The loaded files and their modification times. */
     private record Current(List<Optional<FileTime>> version, TlsFiles.Loaded loaded) {}
 
     /**
-     * @param files without {@code ca} the authorities that the system trusts are trusted
-     * @param verify whether an agent needs a trusted certificate with the right name
-     * @param serverName the name that the certificate must have; empty for that of the address
+     * Creates a configuration.
+     *
+     * @param files the TLS files. Without a CA file, the system's CAs are trusted.
+     * @param verify whether the server's certificate chain and name are verified
+     * @param serverName the name that the certificate must have, or an empty string to use the host
+     *     of the address
      */
     public ClientTls(TlsFiles files, boolean verify, String serverName, Options options) {
         this.files = files;
@@ -74,10 +75,9 @@ public final class ClientTls {
     }
 
     /**
-     * TLS on a connection to a host; the certificate of the other end has to name it. Both shake
-     * hands when the first bytes are sent.
+     * Wraps a connected socket in TLS. The handshake happens when the first bytes are sent.
      *
-     * @throws IOException when a file can't be used, with a message for the user
+     * @throws IOException if a TLS file is invalid; the message is suitable for the user
      */
     public SSLSocket over(Socket plain, String host) throws IOException {
         SSLContext context = load().context();
@@ -91,7 +91,8 @@ public final class ClientTls {
                                         true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        // Old appliances speak nothing newer. Without verification a connection is not safe anyway.
+        // Without verification, old protocol versions stay enabled so that health checks can reach
+        // old appliances.
         if (verify) {
             parameters.setProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
             parameters.setCipherSuites(CipherSuites.enabled(context, List.of()));
@@ -100,7 +101,10 @@ public final class ClientTls {
         return socket;
     }
 
-    /** Reads the files as they are now; the last good ones stay in use while they can't be used. */
+    /**
+     * Returns the current content of the files, or the last valid content if they have become
+     * invalid.
+     */
     public TlsFiles.Loaded load() throws IOException {
         List<Optional<FileTime>> version =
                 Stream.of(
@@ -134,15 +138,18 @@ public final class ClientTls {
         }
     }
 
-    /** Notes that an agent has answered: connections that end after that have another reason. */
+    /**
+     * Records that an agent has responded, so that later connection failures are not blamed on the
+     * client certificate.
+     */
     public void accepted() {
         accepted = true;
     }
 
     /**
-     * What a request to {@code agent} failed with, with the reason and what to do about it where
-     * that is TLS. A refused client learns of it in the handshake or after it, from an alert or
-     * from a closed connection, as the timing has it.
+     * Adds the likely cause and a remedy to a failure that TLS may have caused. Depending on
+     * timing, a rejected client sees either an alert or a closed connection, during or after the
+     * handshake.
      */
     public IOException explained(IOException failure, URI agent) {
         String why = why(failure, agent);
@@ -150,7 +157,8 @@ public final class ClientTls {
     }
 
     /**
-     * Why this client does not accept the agent's certificate; null when that is not the reason.
+     * Returns why the agent's certificate failed verification, or null if that is not the cause of
+     * the failure.
      */
     private @Nullable String unverified(IOException failure, URI agent) {
         String host = serverName.isEmpty() ? GoUrl.parse(agent.toString()).host() : serverName;
@@ -158,7 +166,7 @@ public final class ClientTls {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             switch (cause) {
                 case CertificateExpiredException e -> {
-                    return "x509: certificate has expired: the agent needs a new one: "
+                    return "x509: certificate has expired; renew the agent's certificate: "
                             + e.getMessage();
                 }
                 case CertificateNotYetValidException e -> {
@@ -168,7 +176,8 @@ public final class ClientTls {
                 case CertPathValidatorException e -> unverified = unknownAuthority();
                 case CertificateException e ->
                         unverified =
-                                "x509: certificate is not valid for %s: %s; use an address that it names, or set %s"
+                                ("x509: certificate is not valid for %s: %s; use an address that the "
+                                                + "certificate lists, or set %s")
                                         .formatted(host, e.getMessage(), options.serverName);
                 default -> {}
             }
@@ -205,22 +214,25 @@ public final class ClientTls {
         TlsFile certificate = files.certificate();
         if (refused) {
             return certificate == null
-                    ? "tls: the agent asks for a client certificate: set %s and %s (%s)"
+                    ? "tls: the agent requires a client certificate: set %s and %s (%s)"
                             .formatted(options.certificate, options.key, message)
-                    : "tls: the agent refuses the certificate in %s: it has to come from an authority that the agent trusts (%s)"
+                    : ("tls: the agent rejected the certificate in %s: it must be signed by a "
+                                    + "CA that the agent trusts (%s)")
                             .formatted(certificate, message);
         }
         return certificate == null
-                ? "%s; if the agent asks for a client certificate, set %s and %s"
+                ? "%s; if the agent requires a client certificate, set %s and %s"
                         .formatted(message, options.certificate, options.key)
-                : "%s; the agent may refuse the certificate in %s".formatted(message, certificate);
+                : "%s; the agent may have rejected the certificate in %s"
+                        .formatted(message, certificate);
     }
 
     private String unknownAuthority() {
         return files.ca() == null
-                ? "x509: certificate signed by unknown authority: name the file of the agent's authority with "
+                ? "x509: certificate signed by unknown authority: specify the agent's CA "
+                        + "certificate with "
                         + options.ca
-                : "x509: certificate signed by unknown authority: it is not of an authority in "
+                : "x509: certificate signed by unknown authority: the issuer is not a CA in "
                         + files.ca();
     }
 }

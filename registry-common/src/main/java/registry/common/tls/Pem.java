@@ -27,8 +27,8 @@ import java.util.regex.Pattern;
 import registry.common.os.DurableFiles;
 
 /**
- * Certificates and keys in PEM files, which may hold other things, too: both, text, parameters of a
- * curve. A key may be in PKCS#8, which the JDK reads, or in the older forms of RSA and EC keys.
+ * Reads certificates and private keys from PEM files. Other content, such as comments and curve
+ * parameters, is ignored. A key may be in PKCS#8, PKCS#1 (RSA) or SEC 1 (EC) format.
  */
 final class Pem {
     private static final Pattern KEY =
@@ -39,7 +39,7 @@ final class Pem {
             Pattern.compile(
                     "-----BEGIN (|X509 )CERTIFICATE-----([^-]+)-----END \\1CERTIFICATE-----");
 
-    /** Version 0 and the algorithm rsaEncryption with its parameters. */
+    /** The start of a PKCS#8 key: version 0 and the algorithm identifier rsaEncryption. */
     private static final byte[] RSA_HEAD =
             HexFormat.of().parseHex("020100300d06092a864886f70d0101010500");
 
@@ -49,8 +49,10 @@ final class Pem {
     private Pem() {}
 
     /**
-     * @param name the option that names the file, for messages
-     * @throws IOException with a message for the user
+     * Returns all certificates in a file.
+     *
+     * @param name the setting that names the file, for error messages
+     * @throws IOException if the file is unreadable, has no certificate or has an invalid one
      */
     static List<X509Certificate> certificates(String name, Path file) throws IOException {
         Matcher pem = CERTIFICATE.matcher(text(name, file));
@@ -64,25 +66,28 @@ final class Pem {
             }
         } catch (CertificateException | IllegalArgumentException e) {
             throw new IOException(
-                    "%s: %s: its certificate %d can't be read: %s"
+                    "%s: %s: failed to parse certificate %d: %s"
                             .formatted(name, file, found.size() + 1, e.getMessage()),
                     e);
         }
         if (found.isEmpty()) {
-            throw new IOException(name + ": " + file + ": no certificate in PEM form in it");
+            throw new IOException(name + ": " + file + ": no PEM-encoded certificate found");
         }
         return List.copyOf(found);
     }
 
     /**
-     * @throws IOException with a message for the user, which holds nothing of the key
+     * Returns the first private key in a file.
+     *
+     * @throws IOException if there is no valid, unencrypted key. The message contains no key
+     *     material.
      */
     static PrivateKey key(String name, Path file) throws IOException {
         Matcher pem = KEY.matcher(text(name, file));
         if (!pem.find()) {
-            throw new IOException(name + ": " + file + ": no private key in PEM form in it");
+            throw new IOException(name + ": " + file + ": no PEM-encoded private key found");
         }
-        // The older forms say it in a line of their own.
+        // The PKCS#1 and SEC 1 formats mark an encrypted key with a Proc-Type header.
         boolean isLocked = pem.group(2).contains("4,ENCRYPTED");
         try {
             byte[] der = Base64.getMimeDecoder().decode(isLocked ? "" : pem.group(2));
@@ -92,12 +97,12 @@ final class Pem {
                 case "" -> plain(der);
                 default ->
                         throw new IOException(
-                                name + ": " + file + ": keys with a password can't be read");
+                                name + ": " + file + ": password-protected keys are not supported");
             };
         } catch (GeneralSecurityException
                 | IllegalArgumentException
                 | IndexOutOfBoundsException e) {
-            throw new IOException(name + ": " + file + ": not a private key that can be read", e);
+            throw new IOException(name + ": " + file + ": invalid or unsupported private key", e);
         }
     }
 
@@ -106,7 +111,7 @@ final class Pem {
             try {
                 return decoded(algorithm, der);
             } catch (GeneralSecurityException another) {
-                // Tried as a key of the next algorithm.
+                // Try the next algorithm.
             }
         }
         return decoded("EdDSA", der);
@@ -118,8 +123,8 @@ final class Pem {
     }
 
     /**
-     * {@code SEQUENCE { 1, private key, ... }}. The length of the private key tells the curve: Java
-     * has one of each length.
+     * Parses a SEC 1 key, {@code SEQUENCE { 1, private key, ... }}. The length of the key
+     * identifies the curve, because the JDK supports one curve per length.
      */
     private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
         int at = der[1] < 0 ? 7 : 6;
@@ -153,7 +158,8 @@ final class Pem {
         try {
             return Files.readString(file, StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
-            throw new IOException(name + ": can't read " + file + ": " + DurableFiles.reason(e), e);
+            throw new IOException(
+                    name + ": failed to read " + file + ": " + DurableFiles.reason(e), e);
         }
     }
 }

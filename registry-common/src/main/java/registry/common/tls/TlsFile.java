@@ -4,9 +4,9 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A PEM file, or a directory of such files.
+ * A PEM file, or a directory of PEM files.
  *
- * @param option what names it, for messages: a key of the configuration or a flag
+ * @param option the configuration key or flag that names the file, for error messages
  */
 public record TlsFile(String option, Path path) {
     public static @Nullable TlsFile of(String option, @Nullable Path path) {

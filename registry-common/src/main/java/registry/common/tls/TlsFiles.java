@@ -27,39 +27,40 @@ import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files of one end of TLS connections.
+ * The TLS files of a client or a server.
  *
- * @param ca certificates of the authorities that peers are trusted by
- * @param certificate the own certificate with its chain; {@code key} is its private key
+ * @param ca the certificates of the trusted CAs
+ * @param certificate the local certificate with its chain
+ * @param key the private key of the certificate
  */
 public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nullable TlsFile key) {
     public static final TlsFiles NONE = new TlsFiles(null, null, null);
 
-    /** Where Debian, Red Hat and SUSE keep the authorities that the system trusts. */
+    /** The locations of the system's CA bundle on Debian, Red Hat and SUSE. */
     private static final List<String> SYSTEM =
             List.of(
                     "/etc/ssl/certs/ca-certificates.crt",
                     "/etc/pki/tls/certs/ca-bundle.crt",
                     "/etc/ssl/ca-bundle.pem");
 
-    /** No password: the key store is kept in memory only. */
+    /** The key store exists only in memory and needs no password. */
     private static final char[] NO_PASSWORD = {};
 
     public enum Trust {
-        /** Those with a certificate of {@code ca}; without {@code ca} nobody. */
+        /** Trusts the CAs in {@code ca}, and no peer if there is no such file. */
         CA,
-        /** Those with a certificate of {@code ca}; without {@code ca} the Java runtime's list. */
+        /** Trusts the CAs in {@code ca}, or the Java runtime's CAs if there is no such file. */
         CA_OR_RUNTIME,
-        /** All: no certificate is verified. */
+        /** Trusts every peer without verification. */
         ANY
     }
 
     /**
-     * What was read from the files.
+     * The content of the files.
      *
-     * @param certificate the own one, without its chain
-     * @param authority the one of {@code ca} that has signed the own chain, or any without such a
-     *     chain; of several the one that is valid longest
+     * @param certificate the local certificate, without its chain
+     * @param authority the CA that signed the local chain, or any CA if there is no local
+     *     certificate. Of several candidates, this is the one that expires last.
      */
     public record Loaded(
             SSLContext context,
@@ -67,10 +68,11 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             @Nullable X509Certificate certificate,
             @Nullable X509Certificate authority) {
         /**
-         * What takes the place of this after a reload. A certificate whose time has not come is
-         * taken, since this machine's clock may be late.
+         * Reloads the files. A certificate that is not yet valid is accepted, because this host's
+         * clock may be behind.
          *
-         * @throws IOException when a file can't be used, or the new certificate has expired
+         * @throws IOException if a file is invalid, or if an expired certificate would replace an
+         *     unexpired one
          */
         public Loaded renewed(TlsFiles files, Trust trust) throws IOException {
             Loaded next = files.load(trust);
@@ -85,7 +87,10 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             return certificate != null && now.isAfter(certificate.getNotAfter().toInstant());
         }
 
-        /** Why peers will refuse the own certificate at that time; empty when they won't. */
+        /**
+         * Returns why the local certificate is invalid at the given time, or an empty result if it
+         * is valid.
+         */
         public Optional<String> fault(Instant now) {
             if (certificate == null) {
                 return Optional.empty();
@@ -102,8 +107,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * The same, without {@code ca} with the authorities that the system trusts: those that Go's
-     * programs find.
+     * Returns these files with the system's CAs if no CA is configured. The search order is that of
+     * Go programs.
      */
     TlsFiles orSystem() {
         return ca != null
@@ -118,14 +123,16 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
                         .findFirst()
                         .map(path ->
                                 new TlsFiles(
-                                        new TlsFile("authorities of the system", path),
+                                        new TlsFile("system CA certificates", path),
                                         certificate,
                                         key))
                         .orElse(this);
     }
 
     /**
-     * @throws IOException when a file can't be used; the message names option and file
+     * Loads the files.
+     *
+     * @throws IOException if a file is invalid. The message names the setting and the file.
      */
     public Loaded load(Trust trust) throws IOException {
         try {
@@ -162,16 +169,17 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * A certificate with its chain and its key.
+     * Loads a certificate chain and its private key.
      *
-     * @throws IOException when a file can't be used, or the key is another certificate's
+     * @throws IOException if a file is invalid or the key does not match the certificate
      */
     public static PrivateKeyEntry own(TlsFile certificate, TlsFile key)
             throws IOException, GeneralSecurityException {
         List<X509Certificate> chain = Pem.certificates(certificate.option(), certificate.path());
         PrivateKey privateKey = Pem.key(key.option(), key.path());
         if (!belongTogether(privateKey, chain.getFirst())) {
-            throw new IOException(key + ": is not the key of the certificate in " + certificate);
+            throw new IOException(
+                    key + ": the key does not match the certificate in " + certificate);
         }
         return new PrivateKeyEntry(privateKey, chain.toArray(X509Certificate[]::new));
     }
@@ -237,7 +245,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         try (Stream<Path> entries = Files.list(ca.path())) {
             List<Path> files = entries.filter(Files::isRegularFile).sorted().toList();
             if (files.isEmpty()) {
-                throw new IOException(ca + ": no file in this directory");
+                throw new IOException(ca + ": the directory contains no files");
             }
             return files;
         }

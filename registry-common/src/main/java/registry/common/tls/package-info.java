@@ -1,4 +1,4 @@
-/** TLS with certificates, keys and authorities from PEM files, for servers and clients. */
+/** TLS configuration for servers and clients, with certificates, keys and CAs from PEM files. */
 @NullMarked
 package registry.common.tls;
 

@@ -3,15 +3,15 @@ package registry.common.util;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
-/** Messages and rows that consist of several parts. */
+/** Encodes and decodes binary messages and rows that consist of several fields. */
 public final class ByteArrays {
     public static final byte[] NONE = {};
 
     private ByteArrays() {}
 
     /**
-     * The parts in a row: numbers with all bytes of their type, the highest first; texts in UTF-8
-     * behind their length, which is one byte; bytes as they are.
+     * Concatenates the given values. Numbers are big-endian with the width of their type. Strings
+     * are UTF-8 with a one-byte length prefix. Byte arrays are copied without a prefix.
      */
     public static byte[] of(Object... parts) {
         byte[][] all = new byte[parts.length][];
@@ -34,7 +34,7 @@ public final class ByteArrays {
         if (part instanceof String text) {
             byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
             if (bytes.length > 255) {
-                throw new IllegalArgumentException("longer than 255 bytes: " + text);
+                throw new IllegalArgumentException("string is longer than 255 bytes: " + text);
             }
             return of((byte) bytes.length, bytes);
         }
@@ -49,14 +49,14 @@ public final class ByteArrays {
                 : ByteBuffer.allocate(Long.BYTES).putLong((Long) part).array();
     }
 
-    /** The next part, a text. */
+    /** Reads a string with a one-byte length prefix. */
     public static String text(ByteBuffer in) {
         byte[] text = new byte[Byte.toUnsignedInt(in.get())];
         in.get(text);
         return new String(text, StandardCharsets.UTF_8);
     }
 
-    /** All that is left. */
+    /** Reads all remaining bytes. */
     public static byte[] rest(ByteBuffer in) {
         byte[] rest = new byte[in.remaining()];
         in.get(rest);

@@ -3,7 +3,7 @@ package registry.common.util;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** A map that drops the entry that was used longest ago when it has too many. */
+/** A map with a maximum size that evicts the least recently used entry. It is not thread-safe. */
 public final class LruMap<K, V> extends LinkedHashMap<K, V> {
     private static final long serialVersionUID = 1L;
     private final int most;

@@ -4,11 +4,14 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** SHA-256, which every Java runtime has. */
+/**
+ * SHA-256 helpers that throw no checked exception, because every Java runtime supports the
+ * algorithm.
+ */
 public final class Sha256 {
     private Sha256() {}
 
-    /** A digest for a stream. */
+    /** Returns a new digest. */
     public static MessageDigest start() {
         try {
             return MessageDigest.getInstance("SHA-256");
@@ -17,7 +20,7 @@ public final class Sha256 {
         }
     }
 
-    /** The first {@code length} bytes of the digest in hexadecimal digits. */
+    /** Returns the first {@code length} bytes of the content's digest in hexadecimal. */
     public static String hex(byte[] content, int length) {
         return HexFormat.of().formatHex(start().digest(content), 0, length);
     }

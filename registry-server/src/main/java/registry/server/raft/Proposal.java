@@ -85,7 +85,6 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     private static ApiException unknownOutcome(String message) {
         return new ApiException(
                 Kind.UNKNOWN,
-                "it is not known whether the write was applied because leadership changed: "
-                        + message);
+                "leadership changed, so it is not known whether the write was applied: " + message);
     }
 }

@@ -33,9 +33,9 @@ class CatalogEndpointTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "'Check':{'Name':'c','ExposedPort':1}|ExposedPort is not supported, expected none: 1",
-                "'Service':{'Service':'c','PeerName':'p'}|PeerName is not supported, expected none: 'p'",
-                "'Namespace':'foo'|Namespace is not supported, expected none: 'foo'",
+                "'Check':{'Name':'c','ExposedPort':1}|ExposedPort is not supported and must be empty, but is 1",
+                "'Service':{'Service':'c','PeerName':'p'}|PeerName is not supported and must be empty, but is 'p'",
+                "'Namespace':'foo'|Namespace is not supported and must be empty, but is 'foo'",
                 "'Nodes':''|json: unknown field 'Nodes'"
             })
     void whatCannotBeServedIsNamed(String member, String fault) {

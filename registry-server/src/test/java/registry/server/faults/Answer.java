@@ -10,10 +10,10 @@ import registry.rpc.ServerRequest;
 import registry.server.kv.KvEndpoint;
 
 /**
- * What a server said of a key.
+ * The result of reading a key from a server.
  *
- * @param modified 0 when it is absent
- * @param value empty text when it is absent
+ * @param modified the key's {@code ModifyIndex}, or 0 if the key does not exist
+ * @param value the value, or an empty string if the key does not exist
  */
 record Answer(long modified, String value) {
     static final Answer ABSENT = new Answer(0, "");

@@ -13,12 +13,14 @@ import registry.api.KvWrite;
 import registry.api.json.Json;
 
 /**
- * Which writes any server has applied, when first, and to which effect: so the fate of a write
- * whose answer was lost is known after all. All servers must agree on it.
+ * A record of the writes that any server has applied, with their index, result and time. It reveals
+ * the outcome of writes whose response was lost, and verifies that all servers agree.
  */
 final class AppliedWrites {
     /**
-     * @param nanos when the first server had applied it
+     * An applied write.
+     *
+     * @param nanos the {@link System#nanoTime} at which the first server applied it
      */
     record Applied(long index, boolean written, long nanos) {}
 
@@ -50,12 +52,12 @@ final class AppliedWrites {
         String there = byIndex.putIfAbsent(index, text(value));
         if (there != null && !there.equals(text(value))) {
             broken.add(
-                    "index %d: one server has applied write %s, another %s"
+                    "index %d: one server applied write %s, but another applied %s"
                             .formatted(index, there, text(value)));
         }
         if (first != null && (first.index != index || first.written != written)) {
             broken.add(
-                    "write %s: one server has applied it as %s, another as %s"
+                    "write %s: one server applied it as %s, but another as %s"
                             .formatted(text(value), first, applied));
         }
     }
@@ -64,14 +66,19 @@ final class AppliedWrites {
         return new String(value, 0, Math.min(value.length, 40), StandardCharsets.UTF_8).strip();
     }
 
-    /** Index of the last change of a key before another index; 0 when there is none. */
+    /**
+     * Returns the index of the last change to a key before {@code index}, or 0 if there is none.
+     */
     long lastChange(String key, long index) {
         NavigableSet<Long> ofKey = changes.get(key);
         Long last = ofKey == null ? null : ofKey.lower(index);
         return last == null ? 0 : last;
     }
 
-    /** By the value written, which is written once only; null when no server has applied it. */
+    /**
+     * Returns the write of a value, or null if no server has applied it. Each value is written only
+     * once.
+     */
     @Nullable Applied of(String value) {
         return byValue.get(value);
     }

@@ -11,7 +11,8 @@ import java.util.function.ToIntFunction;
 import registry.rpc.membership.MembershipView;
 
 /**
- * Gossip among servers of one process: who says what of itself, and what the others take it for.
+ * An in-process replacement for gossip that shares the state and metadata of each server with all
+ * others.
  */
 final class FakeGossip {
     private record Told(MembershipView.State state, SortedMap<String, String> facts) {}
@@ -19,7 +20,7 @@ final class FakeGossip {
     private final Map<String, Told> told = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
-    /** Everybody takes the server to be in this state from now on. */
+    /** Sets the state that all members see for a server. */
     void state(String server, MembershipView.State state) {
         told.compute(
                 server,
@@ -32,9 +33,9 @@ final class FakeGossip {
     }
 
     /**
-     * What one server knows of all.
+     * Returns the membership view of one server.
      *
-     * @param ports the RPC port of each server
+     * @param ports returns the RPC port of each server
      */
     MembershipView seenBy(String server, ToIntFunction<String> ports) {
         return new View(server, ports);

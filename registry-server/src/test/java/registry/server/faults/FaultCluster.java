@@ -22,7 +22,7 @@ import registry.rpc.membership.MembershipView.State;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
 
-/** The servers of one cluster, which die and live again. */
+/** An in-process cluster whose servers can be crashed and restarted. */
 final class FaultCluster implements AutoCloseable {
     private static final int RAFT_MULTIPLIER = 1;
 
@@ -46,14 +46,17 @@ final class FaultCluster implements AutoCloseable {
         }
     }
 
-    /** Starts all for the first time. Returns when one leads and all vote. */
+    /**
+     * Starts all servers for the first time, and waits until there is a leader and all servers are
+     * voters.
+     */
     FaultCluster start() {
         nodes.forEach(Node::start);
         awaitWhole(Duration.ofSeconds(30));
         return this;
     }
 
-    /** One server by its name, through its lives. */
+    /** A named server, across all of its restarts. */
     final class Node {
         final String name;
         private int lives;
@@ -66,7 +69,7 @@ final class FaultCluster implements AutoCloseable {
             this.dir = base.resolve(name + "-0");
         }
 
-        /** Its present life; null while it is dead. */
+        /** Returns the running incarnation, or null if the server is down. */
         @Nullable ServerIncarnation life() {
             return life;
         }
@@ -75,7 +78,8 @@ final class FaultCluster implements AutoCloseable {
             if (life != null) {
                 return;
             }
-            // The engine knows its nodes by raft id, one at a time.
+            // JRaft allows only one node per Raft ID in a process, so wait for the previous one to
+            // close.
             buried.join();
             try {
                 if (Files.exists(dir)) {
@@ -112,13 +116,17 @@ final class FaultCluster implements AutoCloseable {
                     });
         }
 
-        /** Dies at this moment; on its disk is what a crash or a power cut leaves. */
+        /**
+         * Crashes the server. Its disk keeps only what a process crash or a power failure would
+         * leave.
+         */
         synchronized void kill(boolean powerCut) {
             ServerIncarnation dying = life;
             if (dying == null) {
                 return;
             }
-            // In this order: what is said or answered from here on may be forgotten by the disk.
+            // Silence the server before copying its disk, because the copy may not reflect
+            // anything that it sends afterward.
             dying.die();
             installed.addAndGet(dying.installed());
             network.down(name);
@@ -137,10 +145,10 @@ final class FaultCluster implements AutoCloseable {
                                 dying.close();
                                 delete(dying.dir);
                             },
-                            task -> Thread.ofPlatform().name("burial " + name).start(task));
+                            task -> Thread.ofPlatform().name("cleanup " + name).start(task));
         }
 
-        /** Loses its disk; to be started as somebody new. */
+        /** Crashes the server and deletes its disk, so that it restarts with a new Raft ID. */
         synchronized void wipe() {
             kill(false);
             delete(dir);
@@ -163,7 +171,7 @@ final class FaultCluster implements AutoCloseable {
         }
     }
 
-    /** The present lives. */
+    /** Returns the incarnations of the running servers. */
     List<ServerIncarnation> alive() {
         List<ServerIncarnation> alive = new ArrayList<>();
         for (Node node : nodes) {
@@ -175,7 +183,7 @@ final class FaultCluster implements AutoCloseable {
         return alive;
     }
 
-    /** How often a server took over a snapshot of another. */
+    /** Returns the number of snapshots that servers have installed from a leader. */
     int installed() {
         return installed.get() + alive().stream().mapToInt(ServerIncarnation::installed).sum();
     }
@@ -216,7 +224,9 @@ final class FaultCluster implements AutoCloseable {
         }
     }
 
-    /** True when all live, all vote, nobody else does, and one leads. */
+    /**
+     * Returns whether there is a leader, all servers are running, and they are exactly the voters.
+     */
     boolean isWhole() {
         Node leader = leader();
         ServerIncarnation leads = leader == null ? null : leader.life();

@@ -17,7 +17,10 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.server.fsm.Fsm;
 import registry.server.state.StateCodec;
 
-/** One random run: servers under faults and under load, and what their judges say. */
+/**
+ * One randomized test run, which injects faults into a cluster under load and checks its
+ * invariants.
+ */
 final class FaultRun {
     private static final int KEYS = 4;
     private static final int CLIENTS_PER_KEY = 4;
@@ -25,7 +28,7 @@ final class FaultRun {
 
     private FaultRun() {}
 
-    /** Returns what can't be; nothing in a good run. */
+    /** Runs the test and returns the invariant violations, or an empty list if it passes. */
     static List<String> run(Path base, int servers, long seed, Duration time) {
         System.out.println("seed " + seed + ", " + servers + " servers");
         Random random = new Random(seed);
@@ -42,22 +45,23 @@ final class FaultRun {
                 long before = registers.acknowledged();
                 await().atMost(10, SECONDS).until(() -> registers.acknowledged() > before + 20);
             } catch (ConditionTimeoutException e) {
-                broken.add("the mended cluster does not serve again: " + state(cluster));
+                broken.add("cluster did not recover after the faults ended: " + state(cluster));
             }
             registers.close();
             try {
-                // Servers that have applied different writes never will.
+                // Stop waiting if servers have applied different writes, because they can never
+                // converge.
                 await().atMost(20, SECONDS)
                         .until(() -> !cluster.applied.broken().isEmpty() || agree(cluster));
             } catch (ConditionTimeoutException e) {
-                broken.add("the servers do not come to the same state: " + state(cluster));
+                broken.add("servers did not converge to the same state: " + state(cluster));
             }
             broken.addAll(registers.judge());
             broken.addAll(cluster.promises.broken());
             broken.addAll(cluster.applied.broken());
             for (ServerIncarnation life : cluster.alive()) {
                 if (life.store.exitCode() != 0) {
-                    broken.add("a server stopped itself: " + life.store.exitCode());
+                    broken.add("a server halted with exit code " + life.store.exitCode());
                 }
             }
             String figures =
@@ -73,7 +77,7 @@ final class FaultRun {
         }
     }
 
-    /** Rows, indexes and time, to the last byte. */
+    /** Returns whether the serialized state of all running servers is identical. */
     private static boolean agree(FaultCluster cluster) {
         return cluster.alive().stream().map(FaultRun::bytes).distinct().count() == 1;
     }

@@ -8,7 +8,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Random faults break nothing that is promised. {@code -Dregistry.seed} repeats a run. */
+/**
+ * Verifies that Raft's guarantees hold under random faults. {@code -Dregistry.seed} selects the
+ * random seed.
+ */
 class FaultRunTest {
     @TempDir Path tmp;
 

@@ -24,12 +24,14 @@ import org.jspecify.annotations.Nullable;
 import registry.server.raft.RaftStorage;
 
 /**
- * Stands between servers whose links are real: for each pair and direction there is a door, and
- * frames that go through it are lost, doubled, delayed and so overtaken, as the {@link Weather} is
- * between the two.
+ * A set of TCP proxies between the servers. They drop, duplicate, delay and thereby reorder frames
+ * according to the {@link LinkCondition} for each pair of servers and direction.
  */
 final class FaultyNetwork implements AutoCloseable {
-    /** What happens to frames from one server to another. */
+    /**
+     * The faults on the link from one server to another. {@code lost}, {@code doubled} and {@code
+     * late} are probabilities per frame.
+     */
     record Weather(boolean cut, double lost, double doubled, double late, int lateMillis) {
         static final Weather FINE = new Weather(false, 0, 0, 0, 0);
         static final Weather CUT = new Weather(true, 0, 0, 0, 0);
@@ -46,7 +48,9 @@ final class FaultyNetwork implements AutoCloseable {
     private final Map<String, Door> doors = new ConcurrentHashMap<>();
     private final Map<String, Integer> ports = new ConcurrentHashMap<>();
 
-    /** Counts a server's lives: what a dead one still says goes nowhere. */
+    /**
+     * The incarnation number of each server, used to drop frames from a server that has crashed.
+     */
     private final Map<String, AtomicLong> lives = new ConcurrentHashMap<>();
 
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
@@ -55,7 +59,9 @@ final class FaultyNetwork implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param promises hears what servers say to each other about votes and leaders
+     * Creates a network without faults.
+     *
+     * @param invariants receives the intercepted Raft messages
      */
     FaultyNetwork(RaftInvariantChecker promises) {
         this.promises = promises;
@@ -66,12 +72,12 @@ final class FaultyNetwork implements AutoCloseable {
         return doors.computeIfAbsent(server, Door::new).socket.getLocalPort();
     }
 
-    /** The server listens here from now on. */
+    /** Records the port on which a server listens. */
     void up(String server, int port) {
         ports.put(server, port);
     }
 
-    /** Nothing that the server says from now on is heard by anybody. */
+    /** Disconnects a server and drops any frames that it still sends. */
     void down(String server) {
         life(server).incrementAndGet();
         ports.remove(server);
@@ -103,7 +109,7 @@ final class FaultyNetwork implements AutoCloseable {
             } catch (IOException e) {
                 throw new IllegalStateException(e);
             }
-            Thread.ofVirtual().name("door " + to).start(this::accept);
+            Thread.ofVirtual().name("proxy " + to).start(this::accept);
         }
 
         /** Closes the connections from and to a server. */
@@ -122,7 +128,8 @@ final class FaultyNetwork implements AutoCloseable {
                     sockets.add(caller);
                     Thread.ofVirtual().name("connection " + to).start(() -> identify(caller));
                 } catch (IOException e) {
-                    // Closed, or out of descriptors for a moment.
+                    // The listener is closed, or the process is temporarily out of file
+                    // descriptors.
                 }
             }
         }
@@ -134,7 +141,7 @@ final class FaultyNetwork implements AutoCloseable {
                                 new BufferedInputStream(caller.getInputStream(), 1 << 16));
                 in.mark(HELLO_FIXED + 2 * 256);
                 in.skipNBytes(HELLO_FIXED);
-                in.skipNBytes(in.readUnsignedByte()); // the cluster ID
+                in.skipNBytes(in.readUnsignedByte()); // Skip the cluster ID.
                 String id = new String(in.readNBytes(in.readUnsignedByte()), UTF_8);
                 in.reset();
                 String from =
@@ -185,7 +192,7 @@ final class FaultyNetwork implements AutoCloseable {
             try {
                 pipe.run();
             } catch (IOException e) {
-                // Either end has hung up.
+                // One side has closed the connection.
             } finally {
                 forget(one);
                 forget(other);
@@ -199,7 +206,7 @@ final class FaultyNetwork implements AutoCloseable {
         }
     }
 
-    /** One direction of one connection. */
+    /** A forwarder for one direction of a connection. */
     private final class Pipe {
         private final Way way;
         private final DataInputStream in;
@@ -237,7 +244,7 @@ final class FaultyNetwork implements AutoCloseable {
         private void pass(byte[] frame) throws IOException {
             Weather now = between(way.from, way.to);
             if (life(way.from).get() != lifeOfSender) {
-                throw new IOException("its sender is dead");
+                throw new IOException("the sender has crashed");
             }
             overhear(frame);
             var random = ThreadLocalRandom.current();
@@ -263,7 +270,7 @@ final class FaultyNetwork implements AutoCloseable {
             try {
                 write(frame);
             } catch (IOException e) {
-                // Its connection is gone.
+                // The connection has been closed.
             }
         }
 
@@ -300,7 +307,7 @@ final class FaultyNetwork implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            // Closed is closed.
+            // Errors on close do not matter here.
         }
     }
 
@@ -311,7 +318,7 @@ final class FaultyNetwork implements AutoCloseable {
             try {
                 door.socket.close();
             } catch (IOException e) {
-                // Closed is closed.
+                // Errors on close do not matter here.
             }
         }
         sockets.forEach(FaultyNetwork::closeQuietly);

@@ -14,9 +14,9 @@ import registry.rpc.membership.MembershipView.State;
 import registry.server.faults.FaultCluster.Node;
 import registry.server.faults.FaultyNetwork.Weather;
 
-/** Does to a cluster whatever can happen to one, as its random numbers say. */
+/** A fault injector that applies randomly chosen faults to a cluster. */
 final class Nemesis {
-    /** What is done. */
+    /** A type of fault. */
     enum Fault {
         STORM,
         PARTITION,
@@ -46,7 +46,7 @@ final class Nemesis {
         cluster.promises.onVote(this::voted);
     }
 
-    /** How often each has been done. */
+    /** Returns how often each fault has been injected. */
     Map<Fault, Integer> done() {
         return done;
     }
@@ -66,7 +66,10 @@ final class Nemesis {
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
-    /** False when it can't be done now. */
+    /**
+     * Injects a fault. Returns false if the fault cannot be injected in the cluster's current
+     * state.
+     */
     boolean strike(Fault fault) {
         switch (fault) {
             case STORM -> storm();
@@ -144,7 +147,10 @@ final class Nemesis {
         }
     }
 
-    /** One server is heard and hears nothing, or the other way round; by one other or by all. */
+    /**
+     * Cuts the incoming or outgoing links of one server, either with one other server or with all
+     * of them.
+     */
     private void oneWay() {
         Node one = anyNode();
         boolean hears = random.nextBoolean();
@@ -165,7 +171,10 @@ final class Nemesis {
         cluster.nodes.forEach(Node::start);
     }
 
-    /** On the way of the voter's answer, which goes on afterwards. */
+    /**
+     * Cuts the power of a server whose vote is in transit, if that fault is armed. The vote is
+     * still delivered.
+     */
     private void voted(String voter) {
         if (armed.compareAndSet(true, false)) {
             for (Node node : cluster.nodes) {
@@ -176,7 +185,7 @@ final class Nemesis {
         }
     }
 
-    /** Gossip is wrong about one that lives. */
+    /** Makes gossip briefly report a running server as failed. */
     private void suspect() {
         Node node = anyNode();
         if (node.life() != null) {
@@ -188,7 +197,10 @@ final class Nemesis {
         }
     }
 
-    /** One lives on alone until what it misses is in nobody's log any more. */
+    /**
+     * Isolates a server until the leader has truncated the entries that it is missing, which forces
+     * a snapshot install.
+     */
     private boolean outrun() {
         Node node = anyNode();
         ServerIncarnation alone = node.life();
@@ -220,7 +232,7 @@ final class Nemesis {
         return Long.parseLong(life.consensus.stats().getOrDefault(figure, "0"));
     }
 
-    /** A disk may be lost only while all others are there and have all. */
+    /** Wipes the disk of one server. This is safe only while the cluster is healthy. */
     private boolean wipe() {
         if (!isQuiet()) {
             return false;
@@ -245,7 +257,7 @@ final class Nemesis {
         leaving.handOver();
         cluster.gossip.state(node.name, State.LEFT);
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(2);
-        // It may never hear that it has no vote any more: nobody sends it anything then.
+        // The server may never learn of its removal, because the leader stops replicating to it.
         while (leaving.votes() && System.nanoTime() - end < 0) {
             rest(20);
         }
@@ -255,7 +267,7 @@ final class Nemesis {
         return true;
     }
 
-    /** Mends all, and says whether the cluster is whole. */
+    /** Heals all faults and returns whether the cluster becomes healthy. */
     private boolean isQuiet() {
         armed.set(false);
         cluster.weather(Weather.FINE);
@@ -268,7 +280,7 @@ final class Nemesis {
         }
     }
 
-    /** Ends all trouble. */
+    /** Heals the network and restarts all crashed servers. */
     void relent() {
         armed.set(false);
         cluster.weather(Weather.FINE);

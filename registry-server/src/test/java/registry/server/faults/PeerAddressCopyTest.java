@@ -12,7 +12,10 @@ import registry.server.faults.FaultCluster.Node;
 import registry.server.raft.RaftStorage;
 import registry.server.storage.RowBackups;
 
-/** The copy of the peers' addresses tells a server with a damaged database that it has peers. */
+/**
+ * Tests the row backup of the peer addresses, which tells a server with a damaged database whether
+ * it has peers.
+ */
 class PeerAddressCopyTest {
     @TempDir Path tmp;
 

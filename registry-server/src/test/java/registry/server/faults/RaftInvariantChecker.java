@@ -9,11 +9,11 @@ import org.jspecify.annotations.Nullable;
 import registry.server.raft.Wire;
 
 /**
- * Overhears what servers promise to each other, and holds them to it: a term has one leader, a
- * server gives one vote in a term, and remembers it after whatever crash.
+ * A checker for Raft's election invariants, based on intercepted messages: each term has at most
+ * one leader, and a server votes at most once per term and remembers its vote across crashes.
  */
 final class RaftInvariantChecker {
-    /** Whom a server voted for, and when last. */
+    /** A vote that a server has granted. */
     record Vote(long term, String candidate) {}
 
     private final Map<Long, String> leaders = new ConcurrentHashMap<>();
@@ -21,12 +21,15 @@ final class RaftInvariantChecker {
     private final List<String> broken = new CopyOnWriteArrayList<>();
     private volatile Consumer<String> onVote = voter -> {};
 
-    /** Called with the name of who has voted, while its vote is still on its way. */
+    /** Sets a listener that receives the name of a voter while its vote is still in transit. */
     void onVote(Consumer<String> listener) {
         onVote = listener;
     }
 
-    /** Looks into a question; what it returns is given back with the answer. */
+    /**
+     * Inspects a request. Returns a value to pass to {@link #onResponse}, or null if the response
+     * is not of interest.
+     */
     @Nullable Object asked(byte type, byte[] body) {
         Wire.leadership(type, body).ifPresent(this::reigns);
         return Wire.candidacy(type, body).orElse(null);
@@ -53,7 +56,7 @@ final class RaftInvariantChecker {
         onVote.accept(voter);
     }
 
-    /** A server begins a new life with what it finds on its disk. */
+    /** Checks the term and vote that a restarting server finds on its disk. */
     void reborn(String server, long term, String votedFor) {
         Vote given = votes.get(server);
         if (given == null) {
@@ -63,12 +66,14 @@ final class RaftInvariantChecker {
                 term > given.term() || term == given.term() && votedFor.equals(given.candidate());
         if (!kept) {
             broken.add(
-                    "%s forgot %s: its disk says term %d, vote %s"
+                    "%s lost %s: its disk has term %d, vote %s"
                             .formatted(server, given, term, votedFor));
         }
     }
 
-    /** The server's disk is gone, and who it was with it. */
+    /**
+     * Discards the vote of a server whose disk was wiped, because it returns with a new Raft ID.
+     */
     void wiped(String server) {
         votes.remove(server);
     }

@@ -22,9 +22,9 @@ import registry.api.KvWrite;
 import registry.rpc.Consistency;
 
 /**
- * Clients that write, swap and read a few keys through whichever server takes it. Each value is
- * written once only. All calls on a key must be linearizable in the order of the log; what was
- * acknowledged must have been applied, and what was refused must not.
+ * A workload whose clients write, compare-and-swap and read a few keys through arbitrary servers.
+ * Each value is written only once. All operations on a key must be linearizable in log order,
+ * acknowledged writes must be applied, and rejected writes must not be applied.
  */
 final class Registers implements AutoCloseable {
     private static final int BALLAST = 200;
@@ -34,15 +34,20 @@ final class Registers implements AutoCloseable {
     private static final long ANY = -1;
 
     /**
-     * @param value what is written, or what was found
-     * @param expected the ModifyIndex that a swap wants to find
-     * @param called nanoseconds
-     * @param returned nanoseconds; 0 when the answer was lost
+     * One operation in a key's history.
+     *
+     * @param value the value that was written or read
+     * @param expected the {@code ModifyIndex} that a compare-and-swap requires
+     * @param called the {@link System#nanoTime} of the invocation
+     * @param returned the {@link System#nanoTime} of the response, or 0 if the response was lost
      */
     private record Call(boolean writes, String value, long expected, long called, long returned) {}
 
     /**
-     * @param state grows with each write, and between the write and what finds it
+     * An operation with its position in the log order.
+     *
+     * @param state twice the index of a successful write, or one more than that for an operation
+     *     that observed the write
      */
     private record Step(Call call, long returned, long state) {}
 
@@ -77,7 +82,7 @@ final class Registers implements AutoCloseable {
         return reads.get();
     }
 
-    /** One client of one key. */
+    /** A client that operates on one key. */
     private final class Client implements Runnable {
         private final String key;
         private final Random random;
@@ -177,14 +182,14 @@ final class Registers implements AutoCloseable {
         }
     }
 
-    /** Ends the clients. */
+    /** Stops the clients. */
     @Override
     public void close() {
         closed = true;
         for (Thread thread : threads) {
             try {
                 if (!thread.join(Duration.ofSeconds(40))) {
-                    broken.add("a client hangs: " + List.of(thread.getStackTrace()));
+                    broken.add("a client did not stop: " + List.of(thread.getStackTrace()));
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -192,20 +197,23 @@ final class Registers implements AutoCloseable {
         }
     }
 
-    /** What can't be. To be asked after {@link #close}, when all servers have applied all. */
+    /**
+     * Returns the violations in the history. Call this after {@link #close}, once all servers have
+     * caught up.
+     */
     List<String> judge() {
         acknowledged.forEach((value, done) -> {
             AppliedWrites.Applied applied = cluster.applied.of(value);
             if (applied == null || applied.written() != done) {
                 broken.add(
-                        "write %s was acknowledged (%s) and applied: %s"
+                        "write %s was acknowledged with result %s, but was applied as %s"
                                 .formatted(value, done, applied));
             }
         });
         for (String value : refused) {
             if (cluster.applied.of(value) != null) {
                 broken.add(
-                        "write %s was refused and applied: %s"
+                        "write %s was rejected, but was applied as %s"
                                 .formatted(value, cluster.applied.of(value)));
             }
         }
@@ -214,8 +222,8 @@ final class Registers implements AutoCloseable {
     }
 
     /**
-     * The log orders the writes. So the calls are linearizable just when none stands at a state
-     * before that of a call which had returned when it began.
+     * Checks one key's history. The log orders the writes, so the history is linearizable exactly
+     * if no operation has an earlier state than an operation that returned before it started.
      */
     private void judge(String key, List<Call> calls) {
         List<Step> steps = calls.stream().flatMap(call -> step(key, call).stream()).toList();
@@ -230,17 +238,19 @@ final class Registers implements AutoCloseable {
                 ended = returned.next();
             }
             if (newest.returned() < step.call().called() && newest.state() > step.state()) {
-                broken.add("%s: %s comes after %s".formatted(key, step, newest));
+                broken.add(
+                        "%s: %s started after %s returned, but has an earlier state"
+                                .formatted(key, step, newest));
             }
         }
     }
 
-    /** Nothing for a write that was never applied. */
+    /** Places an operation in the log order. Returns empty for a write that was never applied. */
     private Optional<Step> step(String key, Call call) {
         AppliedWrites.Applied applied = cluster.applied.of(call.value());
         if (!call.writes()) {
             if (applied == null && !call.value().isEmpty()) {
-                broken.add(key + ": nobody has written " + call);
+                broken.add(key + ": read returned a value that was never written: " + call);
             }
             long found = applied == null ? 0 : applied.index();
             return Optional.of(new Step(call, call.returned(), 2 * found + 1));
@@ -250,7 +260,9 @@ final class Registers implements AutoCloseable {
         }
         long before = cluster.applied.lastChange(key, applied.index());
         if (call.expected() != ANY && applied.written() != (before == call.expected())) {
-            broken.add("%s: %s found %d: %s".formatted(key, call, before, applied));
+            broken.add(
+                    "%s: wrong result for %s at ModifyIndex %d: %s"
+                            .formatted(key, call, before, applied));
         }
         return Optional.of(
                 new Step(

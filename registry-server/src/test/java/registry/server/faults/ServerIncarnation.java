@@ -36,8 +36,8 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.TornStore;
 
 /**
- * A server from its start to its death: the parts that {@code Server} wires, with the key-value
- * store as its only feature, over a disk that can be torn away.
+ * One run of a server, from start to crash. It has the same wiring as {@code Server}, with the KV
+ * store as its only feature, and uses a {@link TornStore} to simulate crashes.
  */
 final class ServerIncarnation implements AutoCloseable {
     final Path dir;
@@ -55,7 +55,9 @@ final class ServerIncarnation implements AutoCloseable {
     private volatile boolean dead;
 
     /**
-     * @param log hears of each write of a key that is applied
+     * Starts a server.
+     *
+     * @param log receives every KV write that is applied
      */
     ServerIncarnation(
             Path dir,
@@ -108,7 +110,7 @@ final class ServerIncarnation implements AutoCloseable {
         return proposer.propose(new KvOp.Write(write));
     }
 
-    /** After which this server's own state may be read as if it were the only one. */
+    /** Returns a future after whose completion a read of the local state is linearizable. */
     CompletableFuture<Void> readIndex() {
         return consensus.readIndex();
     }
@@ -121,7 +123,7 @@ final class ServerIncarnation implements AutoCloseable {
         return consensus.isReadyLeader();
     }
 
-    /** As this server, and not only as the node that it is on. */
+    /** Returns whether this server's own Raft configuration has a voter at its address. */
     boolean votes() {
         return consensus.peers().stream()
                 .anyMatch(peer -> peer.voter() && peer.address().equals(address));
@@ -131,12 +133,12 @@ final class ServerIncarnation implements AutoCloseable {
         consensus.relinquishLeadership();
     }
 
-    /** How many snapshots of others it has taken over. */
+    /** Returns the number of snapshots that this server has installed from a leader. */
     int installed() {
         return loads.get();
     }
 
-    /** The term and vote on disk, as text after the term; read before anybody has written. */
+    /** Reads the term and vote from a data directory. Call this before the server starts. */
     static void readBallot(Path dir, BallotReader reader) throws IOException {
         try (NodeStore store = NodeStore.open(dir)) {
             byte[] row = store.get(NodeStore.META, "ballot".getBytes(StandardCharsets.UTF_8));
@@ -152,12 +154,12 @@ final class ServerIncarnation implements AutoCloseable {
         }
     }
 
-    /** Takes what is on disk. */
+    /** A consumer of the stored term and vote. */
     interface BallotReader {
         void read(long term, String votedFor);
     }
 
-    /** From now on nothing that it answers counts. */
+    /** Marks this server as crashed, so that clients ignore its responses. */
     void die() {
         dead = true;
     }
@@ -166,7 +168,7 @@ final class ServerIncarnation implements AutoCloseable {
         return dead;
     }
 
-    /** Lets go of everything, dead or alive. */
+    /** Releases all resources, whether or not the server has crashed. */
     @Override
     public void close() {
         dead = true;
@@ -177,7 +179,7 @@ final class ServerIncarnation implements AutoCloseable {
         store.close();
     }
 
-    /** The state machine, with somebody who takes notes. */
+    /** A state machine decorator that records applied writes and snapshot installs. */
     private final class Observed implements StateMachine {
         private final StateMachine fsm;
         private final AppliedWrites log;
@@ -223,7 +225,7 @@ final class ServerIncarnation implements AutoCloseable {
         }
     }
 
-    /** Waits for what a read may wait for. */
+    /** Waits for a ReadIndex request to complete. */
     static void await(CompletableFuture<Void> verified, Duration limit) throws Exception {
         verified.get(limit.toMillis(), TimeUnit.MILLISECONDS);
     }

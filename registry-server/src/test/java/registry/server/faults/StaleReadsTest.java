@@ -23,7 +23,7 @@ import registry.rpc.ServerRequest;
 import registry.server.faults.FaultCluster.Node;
 import registry.server.kv.KvEndpoint;
 
-/** A stale read never understates the age of its data. */
+/** Verifies that a stale read never understates the age of its data. */
 @Execution(ExecutionMode.CONCURRENT)
 class StaleReadsTest {
     private static final ServerRequest READ =

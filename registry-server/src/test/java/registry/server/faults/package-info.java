@@ -1,2 +1,5 @@
-/** Servers of one cluster in one process, whose network and disks fail. */
+/**
+ * Fault injection tests that run a cluster in one process with a simulated faulty network and
+ * disks.
+ */
 package registry.server.faults;
