@@ -10,5 +10,5 @@ public interface AclObject<R extends AclObject<R>> {
     long modifyIndex();
 
     /** Returns a copy with the given hash, create index and modify index. */
-    R stamped(String otherHash, long created, long modified);
+    R withHashAndIndexes(String newHash, long created, long modified);
 }

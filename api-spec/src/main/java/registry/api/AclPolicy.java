@@ -24,14 +24,13 @@ public record AclPolicy(
         return new AclPolicy(id, name, description, rules, List.of(), "", 0, 0);
     }
 
-    public AclPolicy withId(String otherId) {
+    public AclPolicy withId(String newId) {
         return new AclPolicy(
-                otherId, name, description, rules, datacenters, hash, createIndex, modifyIndex);
+                newId, name, description, rules, datacenters, hash, createIndex, modifyIndex);
     }
 
     @Override
-    public AclPolicy stamped(String otherHash, long created, long modified) {
-        return new AclPolicy(
-                id, name, description, rules, datacenters, otherHash, created, modified);
+    public AclPolicy withHashAndIndexes(String newHash, long created, long modified) {
+        return new AclPolicy(id, name, description, rules, datacenters, newHash, created, modified);
     }
 }

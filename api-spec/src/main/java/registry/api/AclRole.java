@@ -13,12 +13,12 @@ public record AclRole(
         long modifyIndex)
         implements AclObject<AclRole> {
     /** Returns a copy with the given ID and permissions. */
-    public AclRole with(String otherId, AclGrants otherGrants) {
-        return new AclRole(otherId, name, description, otherGrants, hash, createIndex, modifyIndex);
+    public AclRole with(String newId, AclGrants newGrants) {
+        return new AclRole(newId, name, description, newGrants, hash, createIndex, modifyIndex);
     }
 
     @Override
-    public AclRole stamped(String otherHash, long created, long modified) {
-        return new AclRole(id, name, description, grants, otherHash, created, modified);
+    public AclRole withHashAndIndexes(String newHash, long created, long modified) {
+        return new AclRole(id, name, description, grants, newHash, created, modified);
     }
 }

@@ -43,7 +43,7 @@ public record AclToken(
     }
 
     @Override
-    public AclToken stamped(String otherHash, long created, long modified) {
+    public AclToken withHashAndIndexes(String newHash, long created, long modified) {
         return new AclToken(
                 accessorId,
                 secretId,
@@ -53,7 +53,7 @@ public record AclToken(
                 local,
                 expirationTime,
                 createTime,
-                otherHash,
+                newHash,
                 created,
                 modified);
     }

@@ -29,21 +29,21 @@ public record AgentService(
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable JsonNode proxy,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable JsonNode connect,
         String datacenter) {
-    public AgentService withTags(List<String> other) {
-        return with(other, contentHash);
+    public AgentService withTags(List<String> newTags) {
+        return with(newTags, contentHash);
     }
 
     /** Returns a copy with the given content hash, or without one if the argument is null. */
-    public AgentService withHash(@Nullable String other) {
-        return with(tags, other);
+    public AgentService withHash(@Nullable String newHash) {
+        return with(tags, newHash);
     }
 
-    private AgentService with(List<String> otherTags, @Nullable String otherHash) {
+    private AgentService with(List<String> newTags, @Nullable String newHash) {
         return new AgentService(
                 kind,
                 id,
                 service,
-                otherTags,
+                newTags,
                 meta,
                 port,
                 socketPath,
@@ -52,7 +52,7 @@ public record AgentService(
                 taggedAddresses,
                 weights,
                 enableTagOverride,
-                otherHash,
+                newHash,
                 proxy,
                 connect,
                 datacenter);

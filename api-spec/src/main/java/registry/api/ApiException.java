@@ -80,7 +80,7 @@ public final class ApiException extends RuntimeException {
         return new ApiException(kind, values.length == 0 ? message : message.formatted(values));
     }
 
-    public static ApiException refused(String message, @Nullable Object... values) {
+    public static ApiException rejected(String message, @Nullable Object... values) {
         return of(Kind.REFUSED, message, values);
     }
 
@@ -95,7 +95,7 @@ public final class ApiException extends RuntimeException {
 
     /** Returns the error for a request to an unknown datacenter. */
     public static ApiException noPathToDatacenter() {
-        return refused("No path to datacenter");
+        return rejected("No path to datacenter");
     }
 
     /**
@@ -103,8 +103,8 @@ public final class ApiException extends RuntimeException {
      * INTERNAL} error that wraps the failure.
      */
     public static ApiException of(ExecutionException failed) {
-        return failed.getCause() instanceof ApiException known
-                ? known
+        return failed.getCause() instanceof ApiException cause
+                ? cause
                 : new ApiException(Kind.INTERNAL, String.valueOf(failed.getMessage()), failed);
     }
 

@@ -46,12 +46,12 @@ public record CatalogRegistration(
      *
      * @param defaultDatacenter the datacenter to use if the registration names none
      */
-    public Node toNode(String otherwise) {
+    public Node toNode(String defaultDatacenter) {
         return new Node(
                 id,
                 node,
                 address,
-                datacenter.isEmpty() ? otherwise : datacenter,
+                datacenter.isEmpty() ? defaultDatacenter : datacenter,
                 taggedAddresses,
                 nodeMeta,
                 locality,

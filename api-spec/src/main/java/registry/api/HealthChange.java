@@ -28,7 +28,7 @@ public record HealthChange(
     /** The {@code checkId} of an entry that records the election of {@code node} as Raft leader. */
     public static final String LEADER_ELECTION = "_leader_election";
 
-    private static final int MAX_OUTPUT = 256;
+    private static final int MAX_OUTPUT_LENGTH = 256;
 
     /**
      * Returns the part of a check's output that the history keeps: the first line, truncated to 256
@@ -36,6 +36,6 @@ public record HealthChange(
      */
     public static String firstLine(String output) {
         String line = output.lines().findFirst().orElse("");
-        return Strings.truncate(line, MAX_OUTPUT);
+        return Strings.truncate(line, MAX_OUTPUT_LENGTH);
     }
 }

@@ -65,9 +65,9 @@ public record HealthCheck(
     /**
      * Returns a check with the fields that {@code initializer} sets. All other fields are empty.
      */
-    public static HealthCheck of(Consumer<Builder> members) {
+    public static HealthCheck of(Consumer<Builder> initializer) {
         var builder = new Builder();
-        members.accept(builder);
+        initializer.accept(builder);
         return builder.build();
     }
 

@@ -18,28 +18,28 @@ final class MeshSettings {
 
     private MeshSettings() {}
 
-    static JsonNode proxy(@Nullable JsonNode given) {
-        if (given == null || given.isEmpty() || given.equals(NO_PROXY)) {
+    static JsonNode proxy(@Nullable JsonNode settings) {
+        if (settings == null || settings.isEmpty() || settings.equals(NO_PROXY)) {
             return NO_PROXY;
         }
-        ObjectNode proxy = whatIsSet(given);
-        JsonNode gateway = whatIsSet(given.path("MeshGateway"));
-        JsonNode expose = whatIsSet(given.path("Expose"));
+        ObjectNode proxy = withoutUnsetFields(settings);
+        JsonNode gateway = withoutUnsetFields(settings.path("MeshGateway"));
+        JsonNode expose = withoutUnsetFields(settings.path("Expose"));
         proxy.remove("MeshGateway");
         proxy.remove("Expose");
         with(proxy, "MeshGateway", gateway, "Expose", expose);
         return proxy.equals(NO_PROXY) ? NO_PROXY : proxy;
     }
 
-    static JsonNode connect(@Nullable JsonNode given) {
-        return given == null || given.isEmpty() ? NO_CONNECT : whatIsSet(given);
+    static JsonNode connect(@Nullable JsonNode settings) {
+        return settings == null || settings.isEmpty() ? NO_CONNECT : withoutUnsetFields(settings);
     }
 
-    private static ObjectNode whatIsSet(JsonNode given) {
+    private static ObjectNode withoutUnsetFields(JsonNode settings) {
         ObjectNode set = object();
-        for (Map.Entry<String, JsonNode> member : given.properties()) {
-            if (!Json.isZero(member.getValue())) {
-                set.set(member.getKey(), member.getValue());
+        for (Map.Entry<String, JsonNode> field : settings.properties()) {
+            if (!Json.isZero(field.getValue())) {
+                set.set(field.getKey(), field.getValue());
             }
         }
         return set;

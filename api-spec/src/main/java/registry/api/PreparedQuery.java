@@ -90,20 +90,20 @@ public record PreparedQuery(
         dns = dns == null ? Dns.NONE : dns;
     }
 
-    public PreparedQuery withId(String other) {
+    public PreparedQuery withId(String newId) {
         return new PreparedQuery(
-                other, name, session, token, template, service, dns, createIndex, modifyIndex);
+                newId, name, session, token, template, service, dns, createIndex, modifyIndex);
     }
 
-    public PreparedQuery withToken(String other) {
+    public PreparedQuery withToken(String newToken) {
         return new PreparedQuery(
-                id, name, session, other, template, service, dns, createIndex, modifyIndex);
+                id, name, session, newToken, template, service, dns, createIndex, modifyIndex);
     }
 
     /** Returns a copy with other selection criteria. */
-    public PreparedQuery withService(ServiceQuery other) {
+    public PreparedQuery withService(ServiceQuery newService) {
         return new PreparedQuery(
-                id, name, session, token, template, other, dns, createIndex, modifyIndex);
+                id, name, session, token, template, newService, dns, createIndex, modifyIndex);
     }
 
     public PreparedQuery withIndexes(long created, long modified) {

@@ -31,9 +31,9 @@ public record Txn(List<Op> ops) {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Op(
             @JsonProperty("KV") @Nullable Kv kv,
-            @Nullable OfNode node,
-            @Nullable OfService service,
-            @Nullable OfCheck check) {
+            @Nullable NodeOp node,
+            @Nullable ServiceOp service,
+            @Nullable CheckOp check) {
         private static final Set<String> KV_WRITES =
                 Set.of("set", "cas", "lock", "unlock", "delete", "delete-tree", "delete-cas");
         private static final Set<String> WRITES = Set.of("set", "cas", "delete", "delete-cas");
@@ -76,8 +76,8 @@ public record Txn(List<Op> ops) {
             String session) {}
 
     /** An operation on a node. The check-and-set verbs compare the node's modify index. */
-    public record OfNode(String verb, Node node) {
-        public OfNode {
+    public record NodeOp(String verb, Node node) {
+        public NodeOp {
             Objects.requireNonNull(node, "Node is missing");
         }
     }
@@ -88,15 +88,15 @@ public record Txn(List<Op> ops) {
      *
      * @param node the name of the instance's node
      */
-    public record OfService(String verb, String node, NodeService service) {
-        public OfService {
+    public record ServiceOp(String verb, String node, NodeService service) {
+        public ServiceOp {
             Objects.requireNonNull(service, "Service is missing");
         }
     }
 
     /** An operation on a check. The check-and-set verbs compare the check's modify index. */
-    public record OfCheck(String verb, HealthCheck check) {
-        public OfCheck {
+    public record CheckOp(String verb, HealthCheck check) {
+        public CheckOp {
             Objects.requireNonNull(check, "Check is missing");
         }
     }

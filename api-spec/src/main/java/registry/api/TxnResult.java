@@ -57,20 +57,20 @@ public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure>
     public static final class NullTags extends StdConverter<Object, JsonNode> {
         @Override
         public JsonNode convert(Object row) {
-            var shown = (ObjectNode) Json.tree(Json.write(row));
+            var json = (ObjectNode) Json.tree(Json.write(row));
             for (String list : List.of("Tags", "ServiceTags")) {
-                if (shown.path(list).isArray() && shown.path(list).isEmpty()) {
-                    shown.putNull(list);
+                if (json.path(list).isArray() && json.path(list).isEmpty()) {
+                    json.putNull(list);
                 }
             }
-            return shown;
+            return json;
         }
     }
 
     /** The zero-based position of a failed operation, and the reason for the failure. */
     public record Failure(int opIndex, String what) {}
 
-    public static TxnResult done(Iterable<Row> results) {
+    public static TxnResult succeeded(Iterable<Row> results) {
         return new TxnResult(results, null);
     }
 

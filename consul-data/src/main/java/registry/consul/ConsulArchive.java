@@ -51,7 +51,7 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
             try {
                 for (TarArchiveEntry entry; (entry = tar.getNextEntry()) != null; ) {
                     String name = entry.getName();
-                    MessageDigest digest = Sha256.start();
+                    MessageDigest digest = Sha256.newDigest();
                     var content = new DigestInputStream(tar, digest);
                     switch (name) {
                         case META, SUMS -> small.put(name, small(content, name, entry.getSize()));

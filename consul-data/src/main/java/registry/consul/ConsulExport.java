@@ -44,7 +44,7 @@ public final class ConsulExport {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
         Path rows = Path.of(target + ".rows");
         try {
-            MessageDigest digest = Sha256.start();
+            MessageDigest digest = Sha256.newDigest();
             try (OutputStream out =
                     new DigestOutputStream(
                             new BufferedOutputStream(PrivateFiles.create(rows), 1 << 16), digest)) {
@@ -54,7 +54,7 @@ public final class ConsulExport {
             String sums =
                     "%s  %s\n%s  %s\n"
                             .formatted(
-                                    hex(Sha256.start().digest(meta)),
+                                    hex(Sha256.newDigest().digest(meta)),
                                     ConsulArchive.META,
                                     hex(digest.digest()),
                                     ConsulArchive.STATE);

@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 
 /** A datacenter whose tokens are copies of another one's, while that one works, dies and is new. */
 final class AclReplicationIT {
@@ -36,7 +36,7 @@ final class AclReplicationIT {
                 .prepare();
     }
 
-    private static Answer send(
+    private static Response send(
             AgentProcess agent, String secret, String method, String path, String body)
             throws IOException, InterruptedException {
         try (var client = new RegistryClient(agent.client().agent(), secret)) {
@@ -76,7 +76,7 @@ final class AclReplicationIT {
                     .until(() -> send(here, APP, "PUT", "/v1/kv/a", "x").status() == 200);
             assertThat(cli(here, "acl", "replication"))
                     .containsPattern("Copied from dc1, complete \\d\\d? s ago");
-            Answer written = send(here, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
+            Response written = send(here, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);
             assertThat(send(primary, ROOT, "GET", "/v1/acl/policy/name/new", "").status())
                     .isEqualTo(200);
@@ -93,7 +93,7 @@ final class AclReplicationIT {
             assertThat(send(here, "made up", "PUT", "/v1/catalog/register", service).status())
                     .isEqualTo(403);
             assertThat(send(here, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
-            Answer refused = send(here, ROOT, "PUT", "/v1/acl/policy", policy);
+            Response refused = send(here, ROOT, "PUT", "/v1/acl/policy", policy);
             assertThat(refused.status()).isEqualTo(500);
             assertThat(refused.text()).contains("are changed in datacenter dc1");
 

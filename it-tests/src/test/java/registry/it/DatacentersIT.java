@@ -15,7 +15,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 
 /** Two datacenters of one server each, which know each other and speak TLS. */
 final class DatacentersIT {
@@ -66,7 +66,7 @@ final class DatacentersIT {
         there.close();
     }
 
-    private static Answer send(AgentProcess agent, String method, String path, String body)
+    private static Response send(AgentProcess agent, String method, String path, String body)
             throws IOException, InterruptedException {
         return agent.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
     }
@@ -80,7 +80,7 @@ final class DatacentersIT {
     void theOtherDatacenterIsReadAndWritten() throws Exception {
         assertThat(send(here, "PUT", "/v1/kv/a?dc=dc2", "far").text()).isEqualTo("true");
         assertThat(send(here, "GET", "/v1/kv/a", "").status()).isEqualTo(404);
-        Answer far = send(here, "GET", "/v1/kv/a?raw&dc=dc2", "");
+        Response far = send(here, "GET", "/v1/kv/a?raw&dc=dc2", "");
         assertThat(far.text()).isEqualTo("far");
 
         String next =

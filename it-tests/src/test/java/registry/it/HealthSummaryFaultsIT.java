@@ -127,7 +127,7 @@ final class HealthSummaryFaultsIT {
     }
 
     private static String put(Node node, String path, String body) throws Exception {
-        RegistryClient.Answer answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
+        RegistryClient.Response answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
         assertThat(answer.isOk()).as(answer.text()).isTrue();
         return answer.text();
     }

@@ -197,7 +197,7 @@ final class HttpFloodIT {
         assertOk(agent.client().put(path, body.getBytes(ISO_8859_1), TIMEOUT));
     }
 
-    private static void assertOk(RegistryClient.Answer response) {
+    private static void assertOk(RegistryClient.Response response) {
         assertThat(response.status()).as(response::text).isEqualTo(200);
     }
 
@@ -251,7 +251,7 @@ final class HttpFloodIT {
     }
 
     private interface Call {
-        RegistryClient.Answer send() throws Exception;
+        RegistryClient.Response send() throws Exception;
     }
 
     private static Duration time(Call call) throws Exception {

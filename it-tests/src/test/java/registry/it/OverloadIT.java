@@ -114,7 +114,7 @@ final class OverloadIT {
                     }
                 };
         try {
-            RegistryClient.Answer answer;
+            RegistryClient.Response answer;
             do {
                 answer = agent.client().download("/v1/kv/tree/?recurse", counted);
             } while (answer.status() == 503);

@@ -132,7 +132,7 @@ final class OversizedRequestsIT {
     void agentRejectsRegistrationThatServersWouldReject() throws Exception {
         byte[] service =
                 ("{\"Name\":\"api\",\"Address\":\"" + "a".repeat(5000) + "\"}").getBytes(UTF_8);
-        RegistryClient.Answer response =
+        RegistryClient.Response response =
                 client.client().put("/v1/agent/service/register", service, TIMEOUT);
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.text())

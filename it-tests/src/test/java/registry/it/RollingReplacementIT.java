@@ -325,7 +325,7 @@ final class RollingReplacementIT {
         return Base64.getEncoder().encodeToString(bytes);
     }
 
-    private static RegistryClient.Answer ask(Node node, String method, String path, String body)
+    private static RegistryClient.Response ask(Node node, String method, String path, String body)
             throws Exception {
         var answer = node.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
         assertThat(answer.isOk()).as("%s %s: %s", node, path, answer.text()).isTrue();

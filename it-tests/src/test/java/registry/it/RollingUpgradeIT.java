@@ -224,7 +224,7 @@ final class RollingUpgradeIT {
                     String path = "/v1/kv/site?raw&dc=" + datacenter;
                     await().atMost(PATIENCE)
                             .until(() -> {
-                                RegistryClient.Answer answer = agent.client().get(path, CALL);
+                                RegistryClient.Response answer = agent.client().get(path, CALL);
                                 assertThat(answer.isOk() ? answer.text() : datacenter)
                                         .isEqualTo(datacenter);
                                 return answer.isOk();

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.os.DurableFiles;
 
 /** A saved state comes back, in the same cluster and in another, or nothing has happened. */
@@ -75,8 +75,8 @@ final class SnapshotIT {
             Path file = Files.write(dir.resolve("a.snap"), save(agent));
             put(agent, "a", "later".getBytes(UTF_8));
             long index = agent.client().get("/v1/kv/a", PATIENCE).index().orElseThrow();
-            CompletableFuture<Answer> waiting = held(agent, "/v1/kv/a?wait=30s&index=" + index);
-            CompletableFuture<Answer> listing =
+            CompletableFuture<Response> waiting = held(agent, "/v1/kv/a?wait=30s&index=" + index);
+            CompletableFuture<Response> listing =
                     held(agent, "/v1/catalog/nodes?wait=30s&index=" + index);
             assertThat(agent.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
             assertThat(waiting.get(10, TimeUnit.SECONDS).index().orElseThrow())
@@ -178,7 +178,7 @@ final class SnapshotIT {
         return open;
     }
 
-    private static CompletableFuture<Answer> held(AgentProcess agent, String path) {
+    private static CompletableFuture<Response> held(AgentProcess agent, String path) {
         return CompletableFuture.supplyAsync(() -> {
             try {
                 return agent.client().get(path, PATIENCE);

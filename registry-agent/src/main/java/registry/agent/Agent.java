@@ -100,7 +100,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         LoadedConfig loaded = ConfigLoader.load(sources);
         AgentConfig config = loaded.config();
         if (config.log().json()) {
-            AsyncLogStream.setForm(AgentLog::jsonLine);
+            AsyncLogStream.setTransformer(AgentLog::jsonLine);
         }
         System.out.println("==> Starting Consul agent...");
         SystemdNotifier systemd = SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
@@ -108,7 +108,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         try (var status = new SystemdStatus(systemd);
                 var agent = new Agent(sources, loaded, status, shutdown)) {
             signals.installShutdownHandlers(shutdown, config.process());
-            Banner.print(System.out, config, agent.node(), agent.storage.keyring.isOn());
+            Banner.print(System.out, config, agent.node(), agent.storage.keyring.isEnabled());
             AgentLog.configure(config.log());
             loaded.warnings().forEach(warning -> log.warn("{}", warning));
             loaded.errors().forEach(error -> log.error("{}", error));
@@ -367,7 +367,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                 cluster.datacenterCount(),
                 local,
                 cluster.membership,
-                storage.keyring.isOn());
+                storage.keyring.isEnabled());
     }
 
     @Override

@@ -128,7 +128,7 @@ final class ClusterComponents {
      */
     private String replicationToken(NodeStorage storage) {
         if (!config.rpcTls().verifyOutgoing() && !storage.keyring.isStrict()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "cannot send acl.tokens.replication over an unauthenticated connection;"
                             + " set encrypt or verify_outgoing");
         }
@@ -181,7 +181,7 @@ final class ClusterComponents {
                                 localServer,
                                 remoteDatacenters::names,
                                 remoteDatacenters::in,
-                                remoteDatacenters::missing),
+                                remoteDatacenters::discoveryError),
                 transport,
                 storage.node.id(),
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server()),

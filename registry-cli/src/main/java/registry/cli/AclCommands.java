@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.rpc.acl.AccessLevel;
 import registry.rpc.acl.CompiledPolicy;
@@ -43,7 +43,7 @@ final class AclCommands {
                                         terminal.text(file.equals("-") ? file : "@" + file)
                                                 .strip()));
         String path = "/v1/acl/bootstrap";
-        Answer answer = agent.send(trouble, "PUT", path, new UrlQuery(), body);
+        Response answer = agent.send(trouble, "PUT", path, new UrlQuery(), body);
         for (int i = 0; i < ATTEMPTS && answer.text().contains("No cluster leader"); i++) {
             if (i == 0) {
                 terminal.complain("Waiting for the servers to elect a leader ...");
@@ -152,15 +152,16 @@ final class AclCommands {
         }
         boolean allowed = token.path("AgentACLDefaultPolicy").asText().equals("allow");
         CompiledPolicy rules = CompiledPolicy.of(all, allowed);
-        Rule deciding = rules.deciding(right);
+        Rule deciding = rules.decidingRule(right);
         String source = "the default policy";
         for (JsonNode policy : token.path("ExpandedPolicies")) {
             if (Rule.parse(policy.path("Rules").asText()).contains(deciding)) {
                 source = "policy \"%s\": %s".formatted(policy.path("Name").asText(), deciding);
             }
         }
-        String answer = "%s: %s, by %s".formatted(right, rules.allow(right) ? "yes" : "no", source);
-        if (!rules.allow(right)) {
+        String answer =
+                "%s: %s, by %s".formatted(right, rules.allows(right) ? "yes" : "no", source);
+        if (!rules.allows(right)) {
             throw new CommandException(answer, 2);
         }
         terminal.say(answer);

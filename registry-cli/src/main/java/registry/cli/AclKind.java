@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
@@ -180,7 +180,7 @@ enum AclKind {
         return found.getFirst();
     }
 
-    void show(Answer answer, Flags flags, Terminal terminal) {
+    void show(Response answer, Flags flags, Terminal terminal) {
         JsonNode object = Json.tree(answer.body());
         if (flags.isJson()) {
             terminal.sayJson(object);

@@ -23,7 +23,7 @@ import registry.api.compat.GoBool;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.GoUrl;
 import registry.common.os.DurableFiles;
@@ -190,12 +190,12 @@ final class AgentConnection implements AutoCloseable {
         }
     }
 
-    Answer putJson(String trouble, String path, Object body) {
+    Response putJson(String trouble, String path, Object body) {
         return call(trouble, "PUT", path, new UrlQuery(), Json.write(body));
     }
 
     /** Sends a request without a body; whatever is answered but 200 is a failure. */
-    Answer call(String trouble, String method, String path, UrlQuery urlQuery) {
+    Response call(String trouble, String method, String path, UrlQuery urlQuery) {
         return call(trouble, method, path, urlQuery, new byte[0]);
     }
 
@@ -204,16 +204,16 @@ final class AgentConnection implements AutoCloseable {
      *
      * @param trouble what the failure's text begins with
      */
-    Answer call(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
+    Response call(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
         return ok(trouble, send(trouble, method, path, urlQuery, body));
     }
 
     /** Any answer is one; only its absence is a failure. */
-    Answer send(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
+    Response send(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
         return send(trouble, method, path, urlQuery, body, PATIENCE);
     }
 
-    Answer send(
+    Response send(
             String trouble,
             String method,
             String path,
@@ -225,30 +225,32 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /** Writes the body of an answer of status 200 to {@code to}; any answer is one. */
-    Answer download(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
+    Response download(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
         return exchange(
                 trouble, "GET", path, urlQuery, (from, target) -> from.download(target, to));
     }
 
     /** Writes a body as it comes, until the agent ends it. */
-    Answer follow(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
+    Response follow(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
         Exchange followed = (from, target) -> from.follow(target, to);
         return ok(trouble, exchange(trouble, "GET", path, urlQuery, followed));
     }
 
     /** Sends a file; whatever is answered but 200 is a failure. */
-    Answer upload(String trouble, String path, Path file) {
+    Response upload(String trouble, String path, Path file) {
         Exchange uploaded = (to, target) -> to.upload(target, file);
         return ok(trouble, exchange(trouble, "PUT", path, new UrlQuery(), uploaded));
     }
 
     private interface Exchange {
-        Answer with(RegistryClient client, String target) throws IOException, InterruptedException;
+        Response with(RegistryClient client, String target)
+                throws IOException, InterruptedException;
     }
 
-    private Answer exchange(
+    private Response exchange(
             String trouble, String method, String path, UrlQuery urlQuery, Exchange exchange) {
-        urlQuery.addGiven("dc", flags.get("datacenter")).addIf(flags.isOn("stale"), "stale", "");
+        urlQuery.addIfNotEmpty("dc", flags.get("datacenter"))
+                .addIf(flags.isOn("stale"), "stale", "");
         String target = path + urlQuery.encoded();
         RegistryClient agent = client();
         try {
@@ -268,7 +270,7 @@ final class AgentConnection implements AutoCloseable {
     /** What the agent judges; empty when it can't tell. */
     private JsonNode summary() {
         try {
-            Answer answer = client().get("/v1/health/summary", JUDGED);
+            Response answer = client().get("/v1/health/summary", JUDGED);
             if (answer.isOk()) {
                 return FastJsonParser.read(answer.body());
             }
@@ -292,7 +294,7 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /** The same answer, or the failure that it stands for, with what to do. */
-    Answer ok(String trouble, Answer answer) {
+    Response ok(String trouble, Response answer) {
         if (answer.status() != 200) {
             throw new CommandException(
                     "%s: Unexpected response code: %d (%s)%s"
@@ -301,7 +303,7 @@ final class AgentConnection implements AutoCloseable {
         return answer;
     }
 
-    private String advice(Answer refusal) {
+    private String advice(Response refusal) {
         if (refusal.text().contains("ACL not found")) {
             return "\nNo token has this secret: it was deleted, or has expired";
         }

@@ -28,8 +28,8 @@ final class CatalogCommands {
     static void listNodes(Flags flags, Terminal terminal, AgentConnection agent) {
         var urlQuery =
                 nodeMeta(flags)
-                        .addGiven("near", flags.get("near"))
-                        .addGiven("filter", flags.get("filter"));
+                        .addIfNotEmpty("near", flags.get("near"))
+                        .addIfNotEmpty("filter", flags.get("filter"));
         String service = flags.get("service");
         String path =
                 service.isEmpty()

@@ -53,7 +53,7 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
      */
     static CertificateAuthority read(Path certificate, Path key, Path directory)
             throws GeneralSecurityException, IOException {
-        var own = TlsFiles.own(new TlsFile("-ca", certificate), new TlsFile("-key", key));
+        var own = TlsFiles.loadKeyPair(new TlsFile("-ca", certificate), new TlsFile("-key", key));
         return new CertificateAuthority(own, directory);
     }
 

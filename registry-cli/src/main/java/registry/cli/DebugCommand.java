@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.PrivateFiles;
 
@@ -79,7 +79,7 @@ final class DebugCommand {
             throws IOException {
         String stem = path.substring(1).replace("v1/", "").replace('/', '-');
         try {
-            Answer answer = agent.send("capture", "GET", path, new UrlQuery(), new byte[0]);
+            Response answer = agent.send("capture", "GET", path, new UrlQuery(), new byte[0]);
             boolean text = !answer.header("Content-Type").orElse("").contains("json");
             String suffix = answer.status() != 200 ? ".failed.txt" : text ? ".txt" : ".json";
             write(zip, folder + stem + suffix, answer.body());

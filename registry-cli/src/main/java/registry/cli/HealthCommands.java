@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
@@ -33,7 +33,7 @@ final class HealthCommands {
         String errorPrefix = "Error querying cluster health";
         JsonNode summary;
         try {
-            Answer response =
+            Response response =
                     agent.send(
                             errorPrefix,
                             "GET",
@@ -102,7 +102,7 @@ final class HealthCommands {
 
     /** Performs a stale read of optional data. Returns an empty array unless the status is 200. */
     private static JsonNode getOrEmpty(AgentConnection agent, String path, UrlQuery query) {
-        Answer response = agent.send(WHY_ERROR, "GET", path, query.add("stale", ""), new byte[0]);
+        Response response = agent.send(WHY_ERROR, "GET", path, query.add("stale", ""), new byte[0]);
         return response.status() == 200
                 ? Json.tree(response.body())
                 : Json.mapper().createArrayNode();
@@ -115,7 +115,7 @@ final class HealthCommands {
         }
         String id = flags.argument();
         String errorPrefix = "Error reading the history of check \"%s\"".formatted(id);
-        var query = new UrlQuery().add("check", id).addGiven("node", flags.get("node"));
+        var query = new UrlQuery().add("check", id).addIfNotEmpty("node", flags.get("node"));
         List<JsonNode> changes =
                 agent.getJson(errorPrefix, HISTORY_PATH, query).valueStream().toList().reversed();
         if (flags.isJson()) {

@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /** {@code registry kv}. */
@@ -267,7 +267,7 @@ final class KvCommands {
 
     /** Reads pair by pair what may be too much for memory. */
     private static void each(AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
-        Answer answer =
+        Response answer =
                 agent.download(
                         READ_FAILED,
                         path(prefix),
@@ -280,7 +280,7 @@ final class KvCommands {
 
     /** The pairs or keys that a read finds; empty when there are none. */
     static JsonNode find(AgentConnection agent, String key, UrlQuery urlQuery) {
-        Answer answer = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
+        Response answer = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
         return answer.status() == 404
                 ? JsonNodeFactory.instance.arrayNode()
                 : FastJsonParser.read(agent.ok(READ_FAILED, answer).body());

@@ -73,7 +73,7 @@ final class LocalAgentCommands {
                         : UrlQuery.path("/v1/agent/service/maintenance/", service),
                 new UrlQuery()
                         .add("enable", String.valueOf(enable))
-                        .addGiven("reason", flags.get("reason")));
+                        .addIfNotEmpty("reason", flags.get("reason")));
         String state = enable ? "enabled" : "disabled";
         terminal.say(
                 service.isEmpty()

@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /** The session that holds a lock, renewed until it is closed. */
@@ -59,7 +59,7 @@ final class LockSession implements AutoCloseable {
             session.put("NodeChecks", List.of());
         }
         String trouble = "Lock acquisition failed: failed to create session";
-        Answer answer = agent.putJson(trouble, "/v1/session/create", session);
+        Response answer = agent.putJson(trouble, "/v1/session/create", session);
         String id = Json.tree(answer.body()).path("ID").asText();
         return new LockSession(agent, id, retries, begun);
     }
@@ -78,7 +78,7 @@ final class LockSession implements AutoCloseable {
             while (!ended) {
                 Thread.sleep(RENEWAL);
                 long begun = System.nanoTime();
-                Answer answer = tryToSend("renew");
+                Response answer = tryToSend("renew");
                 if (answer != null && answer.status() == 200) {
                     renewed = begun;
                 }
@@ -99,7 +99,7 @@ final class LockSession implements AutoCloseable {
     }
 
     /** Null when the agent doesn't answer: the session may live on, so it is tried again. */
-    private @Nullable Answer tryToSend(String verb) {
+    private @Nullable Response tryToSend(String verb) {
         try {
             String path = "/v1/session/" + verb + "/" + id;
             return agent.send("", "PUT", path, new UrlQuery(), new byte[0], RENEWAL);
@@ -120,7 +120,7 @@ final class LockSession implements AutoCloseable {
                         .addIf(recurse, "recurse", "")
                         .addIf(index != 0, "index", Long.toString(index))
                         .addIf(index != 0, "wait", WAIT);
-        Answer answer = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
+        Response answer = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
         if (answer.status() == 404) {
             return new Pairs(answer.index().orElse(0), Json.mapper().createArrayNode());
         }

@@ -156,7 +156,7 @@ public final class Main {
     }
 
     public static void main(String[] words) {
-        HostEnvironment.takeName(Main.class);
+        HostEnvironment.setProcessName(Main.class);
         if (words.length > 0 && words[0].equals("agent")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // A virtual thread that compresses a large answer must not hold up all others.

@@ -10,7 +10,7 @@ import java.util.regex.PatternSyntaxException;
 import java.util.stream.Collectors;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.IpAddresses;
 
@@ -30,7 +30,7 @@ final class MemberCommands {
         var urlQuery =
                 new UrlQuery()
                         .addIf(wan, "wan", "1")
-                        .addGiven("filter", flags.get("filter"))
+                        .addIfNotEmpty("filter", flags.get("filter"))
                         .addIf(!wan || flags.isGiven("segment"), "segment", segment);
         List<JsonNode> found = new ArrayList<>();
         for (JsonNode member :
@@ -168,9 +168,9 @@ final class MemberCommands {
         }
         var urlQuery = new UrlQuery();
         for (String filter : List.of("node", "service", "tag")) {
-            urlQuery.addGiven(filter, flags.get(filter));
+            urlQuery.addIfNotEmpty(filter, flags.get(filter));
         }
-        Answer fired =
+        Response fired =
                 agent.call(
                         "Error firing event",
                         "PUT",

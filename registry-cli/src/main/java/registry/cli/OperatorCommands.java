@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /** {@code registry operator}. */
@@ -126,7 +126,7 @@ final class OperatorCommands {
                         "Error getting peers: Failed to retrieve raft configuration",
                         "/v1/operator/raft/configuration");
         // Without a leader nothing is known of the servers' logs.
-        Answer answer =
+        Response answer =
                 agent.send(
                         "Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);
         JsonNode state =
@@ -186,7 +186,7 @@ final class OperatorCommands {
 
     static void transferLeader(Flags flags, Terminal terminal, AgentConnection agent) {
         String trouble = "Error transferring leadership";
-        var urlQuery = new UrlQuery().addGiven("id", flags.get("id"));
+        var urlQuery = new UrlQuery().addIfNotEmpty("id", flags.get("id"));
         agent.call(trouble, "POST", "/v1/operator/raft/transfer-leader", urlQuery);
         terminal.say("Success");
     }

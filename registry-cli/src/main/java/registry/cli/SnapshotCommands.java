@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
 import registry.common.cli.Flags;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
@@ -50,7 +50,7 @@ final class SnapshotCommands {
         long index;
         try {
             try (OutputStream out = new BufferedOutputStream(PrivateFiles.create(partial))) {
-                Answer answer = agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
+                Response answer = agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
                 agent.ok(SAVE_FAILED, answer);
             }
             try (InputStream in = Files.newInputStream(partial)) {

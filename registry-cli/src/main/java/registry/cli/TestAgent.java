@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.HostEnvironment;
 
@@ -158,7 +158,7 @@ final class TestAgent {
         String trouble;
         try {
             byte[] json = body.length == 0 ? new byte[0] : Json.write(body[0]);
-            Answer answer = client.send(method, path, json, ANSWER);
+            Response answer = client.send(method, path, json, ANSWER);
             if (answer.isOk()) {
                 return Json.tree(answer.body());
             }

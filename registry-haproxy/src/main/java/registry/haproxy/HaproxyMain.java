@@ -42,7 +42,7 @@ public final class HaproxyMain {
     private HaproxyMain() {}
 
     public static void main(String[] args) {
-        HostEnvironment.takeName(HaproxyMain.class);
+        HostEnvironment.setProcessName(HaproxyMain.class);
         // The JVM's DNS cache would hide a changed record for longer than resolve_interval.
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");

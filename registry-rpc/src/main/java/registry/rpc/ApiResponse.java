@@ -29,7 +29,7 @@ public record ApiResponse(
         byte[] body,
         List<Header> headers,
         @Nullable StreamingBody content,
-        QueryMeta known) {
+        QueryMeta queryMeta) {
     /**
      * The metadata that a server reports with a query result.
      *
@@ -40,7 +40,7 @@ public record ApiResponse(
      *     leader; 0 on the leader
      */
     public record QueryMeta(boolean filtered, long index, boolean leader, long lastContactMillis) {
-        static final QueryMeta NOTHING = new QueryMeta(false, 0, true, 0);
+        static final QueryMeta NONE = new QueryMeta(false, 0, true, 0);
     }
 
     public static final String JSON = "application/json";
@@ -50,7 +50,7 @@ public record ApiResponse(
 
     /** Returns a 200 response with a body that is already encoded as JSON. */
     public static ApiResponse json(byte[] json) {
-        return new ApiResponse(200, JSON, json, List.of(), null, QueryMeta.NOTHING);
+        return new ApiResponse(200, JSON, json, List.of(), null, QueryMeta.NONE);
     }
 
     /** A JSON encoder that uses the formatting that a request specifies. */
@@ -75,19 +75,19 @@ public record ApiResponse(
                 message.getBytes(StandardCharsets.UTF_8),
                 List.of(NOSNIFF),
                 null,
-                QueryMeta.NOTHING);
+                QueryMeta.NONE);
     }
 
     public static ApiResponse empty(int status) {
-        return new ApiResponse(status, null, ByteArrays.NONE, List.of(), null, QueryMeta.NOTHING);
+        return new ApiResponse(status, null, ByteArrays.NONE, List.of(), null, QueryMeta.NONE);
     }
 
     public static ApiResponse of(ApiException error) {
         int status = error.kind().httpStatus();
-        ApiResponse answer = error.text().isEmpty() ? empty(status) : text(status, error.text());
+        ApiResponse response = error.text().isEmpty() ? empty(status) : text(status, error.text());
         return error.kind() == ApiException.Kind.OVERLOADED
-                ? answer.with("Retry-After", "1")
-                : answer;
+                ? response.with("Retry-After", "1")
+                : response;
     }
 
     /**
@@ -96,13 +96,13 @@ public record ApiResponse(
      * @param header the header's value, or null if it is absent
      * @param value the media type or encoding, in lowercase
      */
-    public static boolean isAccepted(@Nullable String header, String form) {
-        if (header == null || !header.toLowerCase(Locale.ROOT).contains(form)) {
+    public static boolean isAccepted(@Nullable String header, String value) {
+        if (header == null || !header.toLowerCase(Locale.ROOT).contains(value)) {
             return false;
         }
-        for (String each : header.toLowerCase(Locale.ROOT).split(",", -1)) {
-            String[] parts = each.split(";", 2);
-            if (parts[0].strip().equals(form)) {
+        for (String element : header.toLowerCase(Locale.ROOT).split(",", -1)) {
+            String[] parts = element.split(";", 2);
+            if (parts[0].strip().equals(value)) {
                 return parts.length < 2 || !parts[1].strip().matches("q=0(\\.0*)?");
             }
         }
@@ -113,27 +113,27 @@ public record ApiResponse(
         return withAll(List.of(new Header(name, value)));
     }
 
-    public ApiResponse withAll(List<Header> lines) {
-        var more = new ArrayList<Header>(headers);
-        more.addAll(lines);
-        return new ApiResponse(status, contentType, body, more, content, known);
+    public ApiResponse withAll(List<Header> extraHeaders) {
+        var allHeaders = new ArrayList<Header>(headers);
+        allHeaders.addAll(extraHeaders);
+        return new ApiResponse(status, contentType, body, allHeaders, content, queryMeta);
     }
 
     /** Returns a copy with a streaming body. */
     public ApiResponse withContent(StreamingBody other) {
-        return new ApiResponse(status, contentType, ByteArrays.NONE, headers, other, known);
+        return new ApiResponse(status, contentType, ByteArrays.NONE, headers, other, queryMeta);
     }
 
     public ApiResponse withBody(byte[] other) {
-        return new ApiResponse(status, contentType, other, headers, null, known);
+        return new ApiResponse(status, contentType, other, headers, null, queryMeta);
     }
 
     public ApiResponse withStatus(int other) {
-        return new ApiResponse(other, contentType, body, headers, content, known);
+        return new ApiResponse(other, contentType, body, headers, content, queryMeta);
     }
 
     public ApiResponse withContentType(String other) {
-        return new ApiResponse(status, other, body, headers, content, known);
+        return new ApiResponse(status, other, body, headers, content, queryMeta);
     }
 
     public ApiResponse with(QueryMeta other) {
@@ -141,7 +141,9 @@ public record ApiResponse(
     }
 
     public ApiResponse withIndex(long other) {
-        return with(new QueryMeta(known.filtered, other, known.leader, known.lastContactMillis));
+        return with(
+                new QueryMeta(
+                        queryMeta.filtered, other, queryMeta.leader, queryMeta.lastContactMillis));
     }
 
     /** Returns false if the status is 404, as for a missing key or a prefix without keys. */
@@ -150,33 +152,34 @@ public record ApiResponse(
     }
 
     public long index() {
-        return known.index;
+        return queryMeta.index;
     }
 
     public long lastContactMillis() {
-        return known.lastContactMillis;
+        return queryMeta.lastContactMillis;
     }
 
     /**
      * Returns a copy whose streaming body has been read into memory. Returns this response if it
      * has no streaming body or the body exceeds {@code maxBytes}.
      */
-    public ApiResponse whole(int most) {
+    public ApiResponse buffered(int maxBytes) {
         if (content == null) {
             return this;
         }
-        var whole = new ByteArrayOutputStream();
+        var buffer = new ByteArrayOutputStream();
         try {
-            content.writeTo(new ThresholdingOutputStream(most, _ -> refuse(), _ -> whole));
+            content.writeTo(
+                    new ThresholdingOutputStream(maxBytes, _ -> throwBodyTooLarge(), _ -> buffer));
         } catch (BodyTooLargeException e) {
             return this;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return withBody(whole.toByteArray());
+        return withBody(buffer.toByteArray());
     }
 
-    private static void refuse() throws BodyTooLargeException {
+    private static void throwBodyTooLarge() throws BodyTooLargeException {
         throw new BodyTooLargeException();
     }
 

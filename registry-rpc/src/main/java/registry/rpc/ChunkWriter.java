@@ -22,14 +22,14 @@ public final class ChunkWriter {
      * A part of the body. An empty chunk that is not the last means that the client should fetch
      * again.
      */
-    public record Piece(byte[] bytes, boolean last) {}
+    public record Chunk(byte[] bytes, boolean last) {}
 
-    private static final long WAIT_SECONDS = 5;
-    private static final long CLIENT_SECONDS = 120;
-    private static final int PIECE_BYTES = 256 << 10;
-    private static final Piece NOTHING = new Piece(new byte[0], false);
+    private static final long POLL_TIMEOUT_SECONDS = 5;
+    private static final long CLIENT_TIMEOUT_SECONDS = 120;
+    private static final int CHUNK_BYTES = 256 << 10;
+    private static final Chunk EMPTY = new Chunk(new byte[0], false);
 
-    private final SynchronousQueue<Piece> written = new SynchronousQueue<>();
+    private final SynchronousQueue<Chunk> chunks = new SynchronousQueue<>();
     private volatile @Nullable Exception failure;
 
     /**
@@ -39,21 +39,21 @@ public final class ChunkWriter {
      * @param client the key for the per-client quota
      */
     public void write(Object client, StreamingBody content) {
-        Piece end = new Piece(new byte[0], true);
+        Chunk end = new Chunk(new byte[0], true);
         try {
             // Wait for the first fetch, so that a response that is never fetched uses no quota.
-            add(NOTHING);
-            try (var _ = ClientQuota.RPC_ANSWERS.take(client, 1)) {
-                var out = new BufferedOutputStream(new Pieces(), PIECE_BYTES);
+            add(EMPTY);
+            try (var _ = ClientQuota.RPC_RESPONSES.acquire(client, 1)) {
+                var out = new BufferedOutputStream(new ChunkOutputStream(), CHUNK_BYTES);
                 content.writeTo(out);
                 out.flush();
             }
         } catch (InterruptedException e) {
             failure = ClientQuota.exhausted();
-            end = NOTHING;
+            end = EMPTY;
         } catch (IOException | RuntimeException e) {
             failure = e;
-            end = NOTHING;
+            end = EMPTY;
         }
         try {
             add(end);
@@ -62,9 +62,9 @@ public final class ChunkWriter {
         }
     }
 
-    private void add(Piece next) throws IOException {
+    private void add(Chunk next) throws IOException {
         try {
-            if (!written.offer(next, CLIENT_SECONDS, TimeUnit.SECONDS)) {
+            if (!chunks.offer(next, CLIENT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 throw new IOException("timed out waiting for the client to fetch the next chunk");
             }
         } catch (InterruptedException e) {
@@ -73,7 +73,7 @@ public final class ChunkWriter {
         }
     }
 
-    private final class Pieces extends OutputStream {
+    private final class ChunkOutputStream extends OutputStream {
         @Override
         public void write(int b) throws IOException {
             write(new byte[] {(byte) b}, 0, 1);
@@ -81,7 +81,7 @@ public final class ChunkWriter {
 
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
-            add(new Piece(Arrays.copyOfRange(bytes, from, from + length), false));
+            add(new Chunk(Arrays.copyOfRange(bytes, from, from + length), false));
         }
     }
 
@@ -91,14 +91,14 @@ public final class ChunkWriter {
      * @throws ApiException if generating the body failed with that exception
      * @throws IOException if generating the body failed for another reason
      */
-    public Piece read() throws IOException, InterruptedException {
-        Piece ready = failure == null ? written.poll(WAIT_SECONDS, TimeUnit.SECONDS) : null;
-        if (failure instanceof ApiException refusal) {
-            throw refusal;
+    public Chunk read() throws IOException, InterruptedException {
+        Chunk ready = failure == null ? chunks.poll(POLL_TIMEOUT_SECONDS, TimeUnit.SECONDS) : null;
+        if (failure instanceof ApiException apiError) {
+            throw apiError;
         }
         if (failure != null) {
             throw new IOException(failure.getMessage(), failure);
         }
-        return ready == null ? NOTHING : ready;
+        return ready == null ? EMPTY : ready;
     }
 }

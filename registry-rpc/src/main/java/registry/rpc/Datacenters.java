@@ -23,7 +23,7 @@ public interface Datacenters {
      * Returns the error that explains why {@link #names} may be incomplete, or null if it is
      * complete.
      */
-    default @Nullable ApiException missing() {
+    default @Nullable ApiException discoveryError() {
         return null;
     }
 

@@ -27,14 +27,14 @@ import registry.rpc.transport.PeerDialer;
  */
 public final class RemoteServer implements RpcTarget, AutoCloseable {
     /** The margin that is added to a request's processing time to obtain its timeout. */
-    private static final long GRACE_MILLIS = 10_000;
+    private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
-    private static final long WRITE_MILLIS = 30_000;
+    private static final long WRITE_TIMEOUT_MILLIS = 30_000;
 
     /** The maximum time that a write waits for room in the connection's send queue. */
-    private static final long ROOM_MILLIS = 1_000;
+    private static final long ENQUEUE_TIMEOUT_MILLIS = 1_000;
 
-    private static final int STATUS_MILLIS = 1_000;
+    private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
     /**
      * The size up to which a request does not count toward the client's quota. The per-client
@@ -45,14 +45,14 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final AtomicLong IDS = new AtomicLong();
 
     private final String address;
-    private final PeerDialer peer;
+    private final PeerDialer dialer;
     private final boolean forwards;
 
     /**
      * The pending requests that are safe to retry on another server: reads, and writes with a
      * request ID.
      */
-    private final Set<CompletableFuture<byte[]>> repeatable = ConcurrentHashMap.newKeySet();
+    private final Set<CompletableFuture<byte[]>> retriableRequests = ConcurrentHashMap.newKeySet();
 
     /**
      * Creates a client for one server.
@@ -62,9 +62,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * @param forwards whether requests are marked as forwarded to the leader, so that the receiver
      *     does not forward them again
      */
-    public RemoteServer(String address, PeerDialer peer, boolean forwards) {
+    public RemoteServer(String address, PeerDialer dialer, boolean forwards) {
         this.address = address;
-        this.peer = peer;
+        this.dialer = dialer;
         this.forwards = forwards;
     }
 
@@ -73,39 +73,39 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     public boolean isConnected() {
-        return peer.connection() != null;
+        return dialer.connection() != null;
     }
 
     /**
      * Reconnects without waiting for the backoff delay, if there is no connection. Does not block.
      */
     public void dialNow() {
-        peer.wake();
+        dialer.wake();
     }
 
     @Override
     public void close() {
-        peer.close();
+        dialer.close();
     }
 
     /** Returns whether a read, or a write with a request ID, is waiting for a response. */
-    public boolean isAsked() {
-        return !repeatable.isEmpty();
+    public boolean hasRetriableRequests() {
+        return !retriableRequests.isEmpty();
     }
 
-    private PeerConnection connected() {
-        PeerConnection open = peer.connection();
-        if (open == null) {
-            throw silent();
+    private PeerConnection requireConnection() {
+        PeerConnection connection = dialer.connection();
+        if (connection == null) {
+            throw unresponsiveError();
         }
-        return open;
+        return connection;
     }
 
     /**
      * Returns the retriable error for a server that does not respond. Requests are forwarded only
      * to the leader, so the message names it in that case.
      */
-    private ApiException silent() {
+    private ApiException unresponsiveError() {
         return forwards
                 ? new ApiException(
                         ApiException.Kind.NO_LEADER,
@@ -118,48 +118,59 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * have a request ID fail with {@code UNKNOWN}.
      */
     public void abandon() {
-        for (CompletableFuture<byte[]> answer : repeatable) {
-            answer.completeExceptionally(new IOException("timed out waiting for a response"));
+        for (CompletableFuture<byte[]> response : retriableRequests) {
+            response.completeExceptionally(new IOException("timed out waiting for a response"));
         }
     }
 
     @Override
-    public ApiResponse ask(ServerRequest wanted, RetryState attempts) throws InterruptedException {
-        PeerConnection open = connected();
+    public ApiResponse send(ServerRequest request, RetryState retryState)
+            throws InterruptedException {
+        PeerConnection connection = requireConnection();
         long id = IDS.incrementAndGet();
-        int patience = attempts.patienceMillis(System.nanoTime());
+        int leaderWaitMillis = retryState.serverLeaderWaitMillis(System.nanoTime());
         byte[] body =
-                new RpcCodec.RpcRequest(forwards, patience, id, attempts.id(), wanted).bytes();
-        boolean isCounted = body.length > MAX_UNCOUNTED_BYTES && !wanted.client().isEmpty();
+                new RpcCodec.RpcRequest(
+                                forwards, leaderWaitMillis, id, retryState.requestId(), request)
+                        .bytes();
+        boolean isCounted = body.length > MAX_UNCOUNTED_BYTES && !request.client().isEmpty();
         try (var _ =
                 isCounted
-                        ? ClientQuota.FORWARDED_REQUESTS.take(wanted.client(), body.length)
+                        ? ClientQuota.FORWARDED_REQUESTS.acquire(request.client(), body.length)
                         : null) {
-            return send(open, id, body, wanted, attempts, patience);
+            return send(connection, id, body, request, retryState, leaderWaitMillis);
         }
     }
 
     private ApiResponse send(
-            PeerConnection open,
+            PeerConnection connection,
             long id,
             byte[] body,
-            ServerRequest wanted,
-            RetryState attempts,
-            int patience)
+            ServerRequest request,
+            RetryState retryState,
+            int leaderWaitMillis)
             throws InterruptedException {
-        boolean isWrite = wanted.isWrite();
-        long hold = wanted.minIndex() == 0 ? 0 : Math.max(0, wanted.maxWait().toMillis());
-        long limit = (isWrite ? WRITE_MILLIS : hold + hold / 16) + patience + GRACE_MILLIS;
-        CompletableFuture<byte[]> answer =
-                open.call(RpcCodec.ASK, body, limit, isWrite ? ROOM_MILLIS : 0);
-        if (!isWrite || attempts.id() != null) {
-            repeatable.add(answer);
+        boolean isWrite = request.isWrite();
+        long blockingMillis =
+                request.minIndex() == 0 ? 0 : Math.max(0, request.maxWait().toMillis());
+        long timeoutMillis =
+                (isWrite ? WRITE_TIMEOUT_MILLIS : blockingMillis + blockingMillis / 16)
+                        + leaderWaitMillis
+                        + TIMEOUT_MARGIN_MILLIS;
+        CompletableFuture<byte[]> response =
+                connection.call(
+                        RpcCodec.REQUEST,
+                        body,
+                        timeoutMillis,
+                        isWrite ? ENQUEUE_TIMEOUT_MILLIS : 0);
+        if (!isWrite || retryState.requestId() != null) {
+            retriableRequests.add(response);
         }
         boolean isPending = !isWrite;
         try {
-            byte[] bytes = answer.get();
+            byte[] bytes = response.get();
             isPending = false;
-            return RpcCodec.answer(bytes, out -> fetch(open, id, out));
+            return RpcCodec.decodeResponse(bytes, out -> fetch(connection, id, out));
         } catch (ExecutionException e) {
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
             isPending &= !(cause instanceof PeerConnection.RequestRejectedException);
@@ -169,36 +180,36 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         } catch (InterruptedException e) {
             if (isWrite) {
                 Thread.currentThread().interrupt();
-                throw unknown(e);
+                throw unknownOutcome(e);
             }
             throw e;
         } finally {
-            repeatable.remove(answer);
+            retriableRequests.remove(response);
             if (isPending) {
-                drop(open, id);
+                cancel(connection, id);
             }
         }
     }
 
     private ApiException failure(Throwable cause, boolean isWrite) {
         return switch (cause) {
-            case PeerConnection.RequestRejectedException refused -> refusal(refused);
-            case Throwable _ when isWrite -> unknown(cause);
-            case TimeoutException late ->
+            case PeerConnection.RequestRejectedException rejection -> rejectionError(rejection);
+            case Throwable _ when isWrite -> unknownOutcome(cause);
+            case TimeoutException timeout ->
                     new ApiException(
                             ApiException.Kind.TIMEOUT,
-                            "rpc error making call: " + late.getMessage(),
-                            late);
+                            "rpc error making call: " + timeout.getMessage(),
+                            timeout);
             case RpcCodec.MalformedFrameException _ ->
                     new ApiException(
                             ApiException.Kind.INTERNAL,
                             "server " + address + " sent a malformed response",
                             cause);
-            default -> silent();
+            default -> unresponsiveError();
         };
     }
 
-    private ApiException unknown(Throwable cause) {
+    private ApiException unknownOutcome(Throwable cause) {
         return new ApiException(
                 ApiException.Kind.UNKNOWN,
                 "rpc error making call: it is not known whether the write was applied: server "
@@ -212,20 +223,20 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * Converts a transport-level rejection to an API error. A rejected request was not processed,
      * unless the rejection is for an oversized response.
      */
-    private ApiException refusal(PeerConnection.RequestRejectedException refused) {
-        String text = String.valueOf(refused.getMessage());
+    private ApiException rejectionError(PeerConnection.RequestRejectedException rejection) {
+        String text = String.valueOf(rejection.getMessage());
         return text.equals("busy") || text.startsWith("no room")
                 ? new ApiException(
                         ApiException.Kind.OVERLOADED,
                         "server " + address + " is busy, try again later")
                 : new ApiException(
-                        ApiException.Kind.INTERNAL, "rpc error making call: " + text, refused);
+                        ApiException.Kind.INTERNAL, "rpc error making call: " + text, rejection);
     }
 
     /** Tells the server to cancel a read or to discard the rest of its response. */
-    private static void drop(PeerConnection open, long id) {
-        if (open.isOpen()) {
-            open.call(RpcCodec.DROP, ByteArrays.of(id), GRACE_MILLIS, 0);
+    private static void cancel(PeerConnection connection, long id) {
+        if (connection.isOpen()) {
+            connection.call(RpcCodec.CANCEL, ByteArrays.of(id), TIMEOUT_MARGIN_MILLIS, 0);
         }
     }
 
@@ -233,20 +244,22 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * Fetches a streaming response, requesting each chunk after the previous one has been written
      * to {@code out}.
      */
-    private static void fetch(PeerConnection open, long id, OutputStream out) throws IOException {
+    private static void fetch(PeerConnection connection, long id, OutputStream out)
+            throws IOException {
         boolean complete = false;
         try {
             while (!complete) {
-                ChunkWriter.Piece piece =
-                        RpcCodec.piece(
-                                open.call(
-                                                RpcCodec.PIECE,
+                ChunkWriter.Chunk chunk =
+                        RpcCodec.chunk(
+                                connection
+                                        .call(
+                                                RpcCodec.FETCH_CHUNK,
                                                 ByteArrays.of(id),
-                                                GRACE_MILLIS,
-                                                ROOM_MILLIS)
+                                                TIMEOUT_MARGIN_MILLIS,
+                                                ENQUEUE_TIMEOUT_MILLIS)
                                         .get());
-                out.write(piece.bytes());
-                complete = piece.last();
+                out.write(chunk.bytes());
+                complete = chunk.last();
             }
         } catch (ExecutionException e) {
             throw new IOException("failed to fetch the next chunk of the response", e);
@@ -256,7 +269,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             throw new InterruptedIOException();
         } finally {
             if (!complete) {
-                drop(open, id);
+                cancel(connection, id);
             }
         }
     }
@@ -267,19 +280,20 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * @param onStatus receives the status and the round-trip time in nanoseconds
      * @param onTimeout called if the server does not respond within one second
      */
-    public void status(BiConsumer<Status, Long> status, Runnable silent) {
-        PeerConnection open = peer.connection();
-        if (open == null) {
+    public void requestStatus(BiConsumer<Status, Long> onStatus, Runnable onTimeout) {
+        PeerConnection connection = dialer.connection();
+        if (connection == null) {
             return;
         }
-        long begin = System.nanoTime();
-        open.call(RpcCodec.STATUS, ByteArrays.NONE, STATUS_MILLIS, 0)
+        long startNanos = System.nanoTime();
+        connection
+                .call(RpcCodec.STATUS, ByteArrays.NONE, STATUS_TIMEOUT_MILLIS, 0)
                 .whenComplete((bytes, error) -> {
                     if (error instanceof TimeoutException) {
-                        silent.run();
+                        onTimeout.run();
                     } else if (error == null) {
                         try {
-                            status.accept(RpcCodec.status(bytes), System.nanoTime() - begin);
+                            onStatus.accept(RpcCodec.status(bytes), System.nanoTime() - startNanos);
                         } catch (RpcCodec.MalformedFrameException | ApiException e) {
                             // Ignore the error. If it persists, the next request to this server
                             // reports it.

@@ -12,10 +12,10 @@ final class RequestIdGenerator {
     private final String client = UUID.randomUUID().toString();
 
     @GuardedBy("this")
-    private final TreeSet<Long> waitedFor = new TreeSet<>();
+    private final TreeSet<Long> pendingNumbers = new TreeSet<>();
 
     @GuardedBy("this")
-    private long last;
+    private long lastNumber;
 
     /**
      * Returns the ID for a new write, which the caller must pass to {@link #end}. Returns null if
@@ -23,17 +23,17 @@ final class RequestIdGenerator {
      * not retried after an unknown outcome.
      */
     synchronized @Nullable RequestId begin() {
-        long oldest = waitedFor.isEmpty() ? last + 1 : waitedFor.first();
-        if (last + 1 - oldest >= RequestId.WINDOW) {
+        long oldest = pendingNumbers.isEmpty() ? lastNumber + 1 : pendingNumbers.first();
+        if (lastNumber + 1 - oldest >= RequestId.WINDOW) {
             return null;
         }
-        waitedFor.add(++last);
-        return new RequestId(client, last, oldest);
+        pendingNumbers.add(++lastNumber);
+        return new RequestId(client, lastNumber, oldest);
     }
 
     synchronized void end(@Nullable RequestId id) {
         if (id != null) {
-            waitedFor.remove(id.number());
+            pendingNumbers.remove(id.number());
         }
     }
 }

@@ -85,27 +85,27 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /** Returns the maximum size of the body of an HTTP route, in bytes. */
-    public int maxBodyBytes(Set<RouteFlag> traits) {
-        if (traits.contains(RouteFlag.VALUE_BODY)) {
+    public int maxBodyBytes(Set<RouteFlag> flags) {
+        if (flags.contains(RouteFlag.VALUE_BODY)) {
             return bodies.kvMaxValueSize();
         }
-        return traits.contains(RouteFlag.TXN_BODY)
+        return flags.contains(RouteFlag.TXN_BODY)
                 ? bodies.txnMaxReqLen()
                 : bodies.jsonMaxBodySize();
     }
 
     /** Returns the error for a body above {@link #maxBodyBytes}, with Consul's message. */
-    public ApiException bodyTooLarge(Set<RouteFlag> traits, long bytes) {
+    public ApiException bodyTooLarge(Set<RouteFlag> flags, long bytes) {
         String consulDocs = "https://www.consul.io/docs/agent/options.html#";
         String setting =
-                traits.contains(RouteFlag.VALUE_BODY)
+                flags.contains(RouteFlag.VALUE_BODY)
                         ? consulDocs + "kv_max_value_size."
-                        : traits.contains(RouteFlag.TXN_BODY)
+                        : flags.contains(RouteFlag.TXN_BODY)
                                 ? consulDocs + "txn_max_req_len."
                                 : "limits.json_max_body_size";
         return tooLarge(
                 "Request body(%d bytes) too large, max size: %d bytes. See %s",
-                bytes, maxBodyBytes(traits), setting);
+                bytes, maxBodyBytes(flags), setting);
     }
 
     /**

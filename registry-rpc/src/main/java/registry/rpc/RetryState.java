@@ -39,23 +39,23 @@ import registry.api.ApiException.Kind;
  * thread-safe; an instance is confined to the thread that sends the request.
  */
 public final class RetryState {
-    private static final long MIN_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long MIN_UNKNOWN_OUTCOME_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long SLOW_ATTEMPT_MARGIN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(10);
-    private static final int MIN_PAUSE_MILLIS = 20;
-    private static final int MAX_PAUSE_MILLIS = 500;
+    private static final long RESET_GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final int MIN_BACKOFF_DELAY_MILLIS = 20;
+    private static final int MAX_BACKOFF_DELAY_MILLIS = 500;
 
-    private final @Nullable RequestId id;
-    private final int patienceMillis;
-    private final long holdNanos;
+    private final @Nullable RequestId requestId;
+    private final int maxServerLeaderWaitMillis;
+    private final long leaderWaitTimeoutNanos;
 
     /** The time after which a slow attempt no longer resets the retry deadline. */
-    private final long end;
+    private final long resetCutoffNanos;
 
-    private long until;
-    private @Nullable ApiException unknown;
+    private long retryDeadlineNanos;
+    private @Nullable ApiException lastUnknownOutcome;
 
     /**
      * Creates the state for a request that starts at {@code nowNanos}.
@@ -69,25 +69,36 @@ public final class RetryState {
      *     blocking query; used only to compute the cutoff for deadline resets
      */
     public RetryState(
-            @Nullable RequestId id, int holdMillis, int patienceMillis, Duration work, long now) {
-        this.id = id;
-        this.patienceMillis = patienceMillis;
-        this.holdNanos = TimeUnit.MILLISECONDS.toNanos(holdMillis);
-        this.until = now + holdNanos;
-        this.end = now + work.toNanos() + work.toNanos() / 16 + GRACE_NANOS;
+            @Nullable RequestId requestId,
+            int leaderWaitTimeoutMillis,
+            int maxServerLeaderWaitMillis,
+            Duration maxProcessingTime,
+            long nowNanos) {
+        this.requestId = requestId;
+        this.maxServerLeaderWaitMillis = maxServerLeaderWaitMillis;
+        this.leaderWaitTimeoutNanos = TimeUnit.MILLISECONDS.toNanos(leaderWaitTimeoutMillis);
+        this.retryDeadlineNanos = nowNanos + leaderWaitTimeoutNanos;
+        this.resetCutoffNanos =
+                nowNanos
+                        + maxProcessingTime.toNanos()
+                        + maxProcessingTime.toNanos() / 16
+                        + RESET_GRACE_PERIOD_NANOS;
     }
 
     /** Returns the ID for the next attempt, or null if the request has none. */
-    @Nullable RequestId id() {
-        return id == null || unknown == null ? id : id.asRetry();
+    @Nullable RequestId requestId() {
+        return requestId == null || lastUnknownOutcome == null ? requestId : requestId.asRetry();
     }
 
     /**
      * Returns how long the server may wait for a leader during the next attempt: the time left
      * until the retry deadline, limited to the per-attempt maximum, or 0 after the deadline.
      */
-    int patienceMillis(long now) {
-        return Math.clamp(TimeUnit.NANOSECONDS.toMillis(until - now), 0, patienceMillis);
+    int serverLeaderWaitMillis(long nowNanos) {
+        return Math.clamp(
+                TimeUnit.NANOSECONDS.toMillis(retryDeadlineNanos - nowNanos),
+                0,
+                maxServerLeaderWaitMillis);
     }
 
     /**
@@ -95,10 +106,12 @@ public final class RetryState {
      * between 20 and 500 ms. Retries are frequent during a short election and add little load
      * during a longer outage.
      */
-    long pauseNanos(long now) {
-        long passed = TimeUnit.NANOSECONDS.toMillis(now - (until - holdNanos));
+    long backoffDelayNanos(long nowNanos) {
+        long waitedMillis =
+                TimeUnit.NANOSECONDS.toMillis(
+                        nowNanos - (retryDeadlineNanos - leaderWaitTimeoutNanos));
         return TimeUnit.MILLISECONDS.toNanos(
-                Math.clamp(passed / 10, MIN_PAUSE_MILLIS, MAX_PAUSE_MILLIS));
+                Math.clamp(waitedMillis / 10, MIN_BACKOFF_DELAY_MILLIS, MAX_BACKOFF_DELAY_MILLIS));
     }
 
     /**
@@ -106,33 +119,39 @@ public final class RetryState {
      *
      * @return the error to report to the caller, or null if the request should be retried
      */
-    @Nullable ApiException failed(ApiException why, long sent, long now) {
-        boolean wasHeld =
-                now - sent > HELD_NANOS + TimeUnit.MILLISECONDS.toNanos(patienceMillis)
-                        && now - end < 0;
-        if (wasHeld) {
+    @Nullable ApiException recordFailure(
+            ApiException error, long attemptStartNanos, long nowNanos) {
+        boolean shouldResetDeadline =
+                nowNanos - attemptStartNanos
+                                > SLOW_ATTEMPT_MARGIN_NANOS
+                                        + TimeUnit.MILLISECONDS.toNanos(maxServerLeaderWaitMillis)
+                        && nowNanos - resetCutoffNanos < 0;
+        if (shouldResetDeadline) {
             // The server presumably lost its leader only now, so the leader wait starts over.
-            until = now + holdNanos;
+            retryDeadlineNanos = nowNanos + leaderWaitTimeoutNanos;
         }
-        if (why.kind() == Kind.UNKNOWN && id != null) {
-            if (unknown == null) {
-                until = now + Math.max(holdNanos, MIN_AGAIN_NANOS);
+        if (error.kind() == Kind.UNKNOWN && requestId != null) {
+            if (lastUnknownOutcome == null) {
+                retryDeadlineNanos =
+                        nowNanos
+                                + Math.max(
+                                        leaderWaitTimeoutNanos, MIN_UNKNOWN_OUTCOME_TIMEOUT_NANOS);
             }
-            unknown = why;
-        } else if (why.kind().isRejection() || why.kind() == Kind.RESULT_LOST) {
-            return why;
-        } else if (why.kind() != Kind.NO_LEADER
-                && (unknown == null || why.kind() != Kind.OVERLOADED)) {
-            return given(why);
+            lastUnknownOutcome = error;
+        } else if (error.kind().isRejection() || error.kind() == Kind.RESULT_LOST) {
+            return error;
+        } else if (error.kind() != Kind.NO_LEADER
+                && (lastUnknownOutcome == null || error.kind() != Kind.OVERLOADED)) {
+            return finalError(error);
         }
-        return now - until < 0 ? null : given(why);
+        return nowNanos - retryDeadlineNanos < 0 ? null : finalError(error);
     }
 
     /**
      * Returns the error to report when retries are abandoned. An earlier unknown outcome takes
      * precedence over {@code lastError}, because the write may have been applied.
      */
-    ApiException given(ApiException last) {
-        return unknown == null ? last : unknown;
+    ApiException finalError(ApiException lastError) {
+        return lastUnknownOutcome == null ? lastError : lastUnknownOutcome;
     }
 }

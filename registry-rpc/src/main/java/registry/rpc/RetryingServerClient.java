@@ -43,41 +43,41 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * The time to keep retrying a request while no leader is available, unless {@link RetryState}
      * resets the deadline. Matches the default of Consul's {@code rpc_hold_timeout}.
      */
-    public static final int HOLD_MILLIS = 7_000;
+    public static final int LEADER_WAIT_TIMEOUT_MILLIS = 7_000;
 
     /**
      * The bound on retry deadline resets for a write. {@link RemoteServer} enforces the write
      * timeout.
      */
-    private static final Duration WRITE = Duration.ofSeconds(30);
+    private static final Duration MAX_WRITE_PROCESSING_TIME = Duration.ofSeconds(30);
 
-    private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long READ_IDLE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
      * The base interval between health checks while the client is idle. Also used after {@link
      * #checkServers} throws an exception.
      */
-    protected static final long QUIET_CHECK_MILLIS = 2_000;
+    protected static final long IDLE_CHECK_INTERVAL_MILLIS = 2_000;
 
     /**
      * The pause after the health check thread is woken, so that a new connection can become usable
      * and a short write can complete without causing a check.
      */
-    private static final long MOMENT_MILLIS = 50;
+    private static final long WAKEUP_DELAY_MILLIS = 50;
 
-    private final RequestIdGenerator writeNumbers = new RequestIdGenerator();
-    private final AtomicInteger reading = new AtomicInteger();
-    private final AtomicInteger writing = new AtomicInteger();
-    private volatile long readBegun = System.nanoTime();
+    private final RequestIdGenerator requestIds = new RequestIdGenerator();
+    private final AtomicInteger pendingReads = new AtomicInteger();
+    private final AtomicInteger pendingWrites = new AtomicInteger();
+    private volatile long lastReadStartNanos = System.nanoTime();
 
-    private final Thread checker =
-            Thread.ofPlatform().name("rpc-timer").daemon().unstarted(this::checkAgainAndAgain);
-    private final Semaphore checkDue = new Semaphore(0);
+    private final Thread healthCheckThread =
+            Thread.ofPlatform().name("rpc-timer").daemon().unstarted(this::healthCheckLoop);
+    private final Semaphore wakeupSignal = new Semaphore(0);
 
     /** Whether a new request must wake the health check thread, which may be in a long wait. */
-    private volatile boolean resting;
+    private volatile boolean needsWakeup;
 
-    private volatile boolean isDue;
+    private volatile boolean checkRequested;
 
     private volatile boolean closed;
 
@@ -89,19 +89,20 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      *     or null if this is the first attempt or the previous attempt found no server
      * @return the server, or null if none is currently available
      */
-    protected abstract @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed);
+    protected abstract @Nullable RpcTarget selectServer(
+            boolean allowStale, @Nullable RpcTarget lastFailed);
 
     /**
      * Returns the error for a request that finds no server. If {@link #selectServer} returned null,
      * the kind of this error determines whether the request is retried.
      */
-    protected abstract ApiException noServer();
+    protected abstract ApiException noServerError();
 
     /**
      * Returns whether a server is known or may be discovered soon. If false, reads fail immediately
      * with {@link #noServerError}. Writes are not affected.
      */
-    protected boolean knowsServers() {
+    protected boolean expectsServers() {
         return true;
     }
 
@@ -110,16 +111,16 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * If there are other servers, keep this below {@link #LEADER_WAIT_TIMEOUT_MILLIS} to leave time
      * to try one of them.
      */
-    protected abstract int patienceMillis();
+    protected abstract int maxServerLeaderWaitMillis();
 
     /** Returns whether writes need a request ID because more than one server could apply them. */
-    protected boolean needsWriteIds() {
+    protected boolean requiresRequestIds() {
         return true;
     }
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        return call(request, HOLD_MILLIS);
+        return call(request, LEADER_WAIT_TIMEOUT_MILLIS);
     }
 
     /**
@@ -129,32 +130,39 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * @param leaderWaitMillis the limit set by the sender; clamped to between 0 and {@link
      *     #LEADER_WAIT_TIMEOUT_MILLIS}
      */
-    public ApiResponse call(ServerRequest request, int holdMillis) throws InterruptedException {
+    public ApiResponse call(ServerRequest request, int leaderWaitMillis)
+            throws InterruptedException {
         RequestLimits.checkEnvelope(request);
-        int hold = Math.clamp(holdMillis, 0, HOLD_MILLIS);
+        int leaderWaitTimeoutMillis = Math.clamp(leaderWaitMillis, 0, LEADER_WAIT_TIMEOUT_MILLIS);
         if (request.isWrite()) {
-            return write(request, hold);
+            return write(request, leaderWaitTimeoutMillis);
         }
-        if (!knowsServers()) {
-            throw noServer();
+        if (!expectsServers()) {
+            throw noServerError();
         }
-        long began = System.nanoTime();
-        Duration work = request.minIndex() == 0 ? Duration.ZERO : request.maxWait();
-        var attempts = new RetryState(null, hold, patienceMillis(), work, began);
-        reading.incrementAndGet();
-        readBegun = began;
+        long startNanos = System.nanoTime();
+        Duration maxProcessingTime = request.minIndex() == 0 ? Duration.ZERO : request.maxWait();
+        var retryState =
+                new RetryState(
+                        null,
+                        leaderWaitTimeoutMillis,
+                        maxServerLeaderWaitMillis(),
+                        maxProcessingTime,
+                        startNanos);
+        pendingReads.incrementAndGet();
+        lastReadStartNanos = startNanos;
         try {
-            return send(
+            return sendWithRetries(
                     request.allowsStale(),
-                    attempts,
-                    target -> target.ask(request.withRemainingWait(began), attempts));
+                    retryState,
+                    target -> target.send(request.withRemainingWait(startNanos), retryState));
         } catch (ApiException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
             throw e;
         } finally {
-            reading.decrementAndGet();
+            pendingReads.decrementAndGet();
         }
     }
 
@@ -162,17 +170,24 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * Sends a write. A write received from another process keeps its request ID, because that
      * process may also retry it on another server.
      */
-    private ApiResponse write(ServerRequest request, int hold) throws InterruptedException {
-        RequestId sent = WriteContext.id();
-        RequestId id = sent == null && needsWriteIds() ? writeNumbers.begin() : sent;
-        var attempts = new RetryState(id, hold, patienceMillis(), WRITE, System.nanoTime());
-        writing.incrementAndGet();
+    private ApiResponse write(ServerRequest request, int leaderWaitTimeoutMillis)
+            throws InterruptedException {
+        RequestId receivedId = WriteContext.id();
+        RequestId id = receivedId == null && requiresRequestIds() ? requestIds.begin() : receivedId;
+        var retryState =
+                new RetryState(
+                        id,
+                        leaderWaitTimeoutMillis,
+                        maxServerLeaderWaitMillis(),
+                        MAX_WRITE_PROCESSING_TIME,
+                        System.nanoTime());
+        pendingWrites.incrementAndGet();
         try {
-            return send(false, attempts, target -> target.ask(request, attempts));
+            return sendWithRetries(false, retryState, target -> target.send(request, retryState));
         } finally {
-            writing.decrementAndGet();
-            if (sent == null) {
-                writeNumbers.end(id);
+            pendingWrites.decrementAndGet();
+            if (receivedId == null) {
+                requestIds.end(id);
             }
         }
     }
@@ -180,38 +195,38 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     /** One attempt to send a request to a server. */
     @FunctionalInterface
     private interface Attempt {
-        ApiResponse at(RpcTarget target) throws InterruptedException;
+        ApiResponse sendTo(RpcTarget target) throws InterruptedException;
     }
 
-    private ApiResponse send(boolean stale, RetryState attempts, Attempt attempt)
+    private ApiResponse sendWithRetries(boolean allowStale, RetryState retryState, Attempt attempt)
             throws InterruptedException {
-        if (resting) {
-            resting = false;
-            checkDue.release();
+        if (needsWakeup) {
+            needsWakeup = false;
+            wakeupSignal.release();
         }
         RpcTarget target = null;
         while (true) {
-            ApiException why;
-            long sent = System.nanoTime();
-            target = pick(stale, target);
+            ApiException error;
+            long attemptStartNanos = System.nanoTime();
+            target = selectServer(allowStale, target);
             if (target == null) {
-                why = noServer();
+                error = noServerError();
             } else {
                 try {
-                    return attempt.at(target);
+                    return attempt.sendTo(target);
                 } catch (ApiException e) {
-                    why = e;
+                    error = e;
                 }
             }
             long now = System.nanoTime();
-            ApiException end = attempts.failed(why, sent, now);
-            if (end != null) {
-                throw end;
+            ApiException finalError = retryState.recordFailure(error, attemptStartNanos, now);
+            if (finalError != null) {
+                throw finalError;
             }
             if (closed || Thread.currentThread().isInterrupted()) {
-                throw attempts.given(why);
+                throw retryState.finalError(error);
             }
-            LockSupport.parkNanos(attempts.pauseNanos(now));
+            LockSupport.parkNanos(retryState.backoffDelayNanos(now));
         }
     }
 
@@ -219,43 +234,46 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * Starts the health check thread. Call this once, after the subclass is fully initialized,
      * because the thread calls {@link #checkServers} immediately.
      */
-    protected final void start() {
-        checker.start();
+    protected final void startHealthChecks() {
+        healthCheckThread.start();
     }
 
     /** Requests a health check ahead of schedule, even if the client is idle. Does not block. */
-    protected final void checkSoon() {
-        isDue = true;
-        checkDue.release();
+    protected final void requestHealthCheck() {
+        checkRequested = true;
+        wakeupSignal.release();
     }
 
-    private void checkAgainAndAgain() {
-        long next = System.nanoTime();
+    private void healthCheckLoop() {
+        long nextCheckNanos = System.nanoTime();
         try {
             while (true) {
                 // Set the flag before testing for activity to avoid a lost wakeup: a concurrent
                 // request is either seen by the test below or sees the flag and wakes this thread.
-                resting = true;
-                boolean quiet = writing.get() == 0 && System.nanoTime() - readBegun > QUIET_NANOS;
-                if (!quiet) {
-                    resting = false;
+                needsWakeup = true;
+                boolean idle =
+                        pendingWrites.get() == 0
+                                && System.nanoTime() - lastReadStartNanos > READ_IDLE_TIMEOUT_NANOS;
+                if (!idle) {
+                    needsWakeup = false;
                 }
-                if (!quiet || isDue || System.nanoTime() - next >= 0) {
-                    isDue = false;
-                    long pause = QUIET_CHECK_MILLIS;
+                if (!idle || checkRequested || System.nanoTime() - nextCheckNanos >= 0) {
+                    checkRequested = false;
+                    long delayMillis = IDLE_CHECK_INTERVAL_MILLIS;
                     try {
-                        pause = checkServers(quiet);
+                        delayMillis = checkServers(idle);
                     } catch (RuntimeException e) {
                         log.error("failed to check server health", e);
                     }
-                    next = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(pause);
+                    nextCheckNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(delayMillis);
                 }
-                if (checkDue.tryAcquire(next - System.nanoTime(), TimeUnit.NANOSECONDS)) {
-                    checkDue.drainPermits();
-                    Thread.sleep(MOMENT_MILLIS);
+                if (wakeupSignal.tryAcquire(
+                        nextCheckNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                    wakeupSignal.drainPermits();
+                    Thread.sleep(WAKEUP_DELAY_MILLIS);
                 }
             }
-        } catch (InterruptedException end) {
+        } catch (InterruptedException closing) {
             // close() interrupts this thread to stop it.
         }
     }
@@ -268,16 +286,16 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * @return the delay until the next check, in milliseconds. The check runs earlier if {@link
      *     #requestHealthCheck} is called or the client stops being idle.
      */
-    protected abstract long checkServers(boolean quiet);
+    protected abstract long checkServers(boolean idle);
 
     /** Returns the number of reads and writes in progress, including those waiting to retry. */
     public final int pendingCalls() {
-        return reading.get() + writing.get();
+        return pendingReads.get() + pendingWrites.get();
     }
 
     @Override
     public void close() {
         closed = true;
-        checker.interrupt();
+        healthCheckThread.interrupt();
     }
 }

@@ -17,9 +17,9 @@ import registry.common.util.ByteArrays;
 
 /** The encoding of RPC frame bodies, as described in {@code docs/internals/rpc.md}. */
 public final class RpcCodec {
-    public static final byte ASK = 1;
-    public static final byte PIECE = 2;
-    public static final byte DROP = 3;
+    public static final byte REQUEST = 1;
+    public static final byte FETCH_CHUNK = 2;
+    public static final byte CANCEL = 3;
     public static final byte STATUS = 4;
 
     /** The maximum request size. Larger requests are rejected without being buffered. */
@@ -29,18 +29,18 @@ public final class RpcCodec {
     private static final Duration MAX_WAIT = Duration.ofDays(1);
 
     private static final byte FORWARDED = 1;
-    private static final byte NUMBERED = 2;
+    private static final byte HAS_REQUEST_ID = 2;
 
     private static final byte STREAMED = 4;
     private static final byte RETRY = 8;
-    private static final int ASK_HEAD = 1 + 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
+    private static final int REQUEST_HEADER_BYTES = 1 + 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
 
     private static final byte KNOWN_LEADER = 1;
     private static final byte FILTERED = 2;
-    private static final byte IN_PIECES = 4;
-    private static final int ANSWER_HEAD = 1 + 1 + Short.BYTES + 2 * Long.BYTES;
+    private static final byte CHUNKED = 4;
+    private static final int RESPONSE_HEADER_BYTES = 1 + 1 + Short.BYTES + 2 * Long.BYTES;
 
-    private static final byte FINE = 0;
+    private static final byte OK = 0;
     private static final byte ERROR = 1;
     private static final Consistency[] CONSISTENCIES = Consistency.values();
     private static final RpcRoute.Kind[] ROUTE_KINDS = RpcRoute.Kind.values();
@@ -68,18 +68,18 @@ public final class RpcCodec {
      */
     public record RpcRequest(
             boolean forwarded,
-            int patienceMillis,
+            int leaderWaitMillis,
             long id,
             @Nullable RequestId write,
             ServerRequest request) {
         public byte[] bytes() {
             int flags =
                     (forwarded ? FORWARDED : 0)
-                            | (write == null ? 0 : NUMBERED)
+                            | (write == null ? 0 : HAS_REQUEST_ID)
                             | (write != null && write.isRetry() ? RETRY : 0)
                             | (request.streamed() ? STREAMED : 0);
-            var texts = new ArrayList<String>();
-            texts.addAll(
+            var strings = new ArrayList<String>();
+            strings.addAll(
                     List.of(
                             request.route().name(),
                             request.name(),
@@ -88,25 +88,25 @@ public final class RpcCodec {
             request.params()
                     .forEach((name, values) ->
                             values.forEach(value -> {
-                                texts.add(name);
-                                texts.add(value);
+                                strings.add(name);
+                                strings.add(value);
                             }));
-            byte[] number =
+            byte[] requestIdBytes =
                     write == null
                             ? ByteArrays.NONE
                             : ByteArrays.of(write.client(), write.number(), write.oldest());
             return join(
-                    ASK_HEAD,
+                    REQUEST_HEADER_BYTES,
                     out ->
                             out.put((byte) flags)
                                     .put((byte) request.route().kind().ordinal())
                                     .put((byte) request.consistency().ordinal())
-                                    .putInt(patienceMillis)
+                                    .putInt(leaderWaitMillis)
                                     .putLong(id)
                                     .putLong(request.minIndex())
                                     .putLong(request.maxWait().toNanos()),
-                    texts,
-                    number,
+                    strings,
+                    requestIdBytes,
                     request.body());
         }
 
@@ -118,41 +118,41 @@ public final class RpcCodec {
                         byte flags = in.get();
                         RpcRoute.Kind kind = ROUTE_KINDS[in.get()];
                         Consistency consistency = CONSISTENCIES[in.get()];
-                        int patience = in.getInt();
+                        int leaderWaitMillis = in.getInt();
                         long id = in.getLong();
                         long index = in.getLong();
                         Duration wait =
                                 Duration.ofNanos(Math.clamp(in.getLong(), 0, MAX_WAIT.toNanos()));
-                        List<String> texts = texts(in);
+                        List<String> strings = readStrings(in);
                         Map<String, List<String>> params = new TreeMap<>();
-                        for (int at = 4; at < texts.size(); at += 2) {
-                            params.computeIfAbsent(texts.get(at), _ -> new ArrayList<>(1))
-                                    .add(texts.get(at + 1));
+                        for (int i = 4; i < strings.size(); i += 2) {
+                            params.computeIfAbsent(strings.get(i), _ -> new ArrayList<>(1))
+                                    .add(strings.get(i + 1));
                         }
                         RequestId write =
-                                (flags & NUMBERED) == 0
+                                (flags & HAS_REQUEST_ID) == 0
                                         ? null
                                         : new RequestId(
-                                                ByteArrays.text(in),
+                                                ByteArrays.readString(in),
                                                 in.getLong(),
                                                 in.getLong(),
                                                 (flags & RETRY) != 0);
                         return new RpcRequest(
                                 (flags & FORWARDED) != 0,
-                                patience,
+                                leaderWaitMillis,
                                 id,
                                 write,
                                 new ServerRequest(
-                                        route(routes, texts.get(0), kind),
-                                        texts.get(1),
+                                        route(routes, strings.get(0), kind),
+                                        strings.get(1),
                                         params,
                                         consistency,
                                         index,
                                         wait,
-                                        new Credential.Token(texts.get(2)),
+                                        new Credential.Token(strings.get(2)),
                                         (flags & STREAMED) != 0,
-                                        texts.get(3),
-                                        ByteArrays.rest(in)));
+                                        strings.get(3),
+                                        ByteArrays.readRemaining(in)));
                     });
         }
     }
@@ -169,46 +169,49 @@ public final class RpcCodec {
      * byte arrays.
      */
     private static byte[] join(
-            int headBytes, Consumer<ByteBuffer> head, List<String> texts, byte[]... more) {
-        byte[][] all = new byte[texts.size()][];
-        int length = headBytes + Short.BYTES;
-        for (int at = 0; at < all.length; at++) {
-            all[at] = texts.get(at).getBytes(StandardCharsets.UTF_8);
-            length += Integer.BYTES + all[at].length;
+            int headerBytes,
+            Consumer<ByteBuffer> header,
+            List<String> strings,
+            byte[]... trailers) {
+        byte[][] encoded = new byte[strings.size()][];
+        int length = headerBytes + Short.BYTES;
+        for (int i = 0; i < encoded.length; i++) {
+            encoded[i] = strings.get(i).getBytes(StandardCharsets.UTF_8);
+            length += Integer.BYTES + encoded[i].length;
         }
-        for (byte[] each : more) {
-            length += each.length;
+        for (byte[] trailer : trailers) {
+            length += trailer.length;
         }
         ByteBuffer out = ByteBuffer.allocate(length);
-        head.accept(out);
-        out.putShort((short) all.length);
-        for (byte[] text : all) {
+        header.accept(out);
+        out.putShort((short) encoded.length);
+        for (byte[] text : encoded) {
             out.putInt(text.length).put(text);
         }
-        for (byte[] each : more) {
-            out.put(each);
+        for (byte[] trailer : trailers) {
+            out.put(trailer);
         }
         return out.array();
     }
 
-    private static List<String> texts(ByteBuffer in) {
+    private static List<String> readStrings(ByteBuffer in) {
         int count = in.getShort();
-        var texts = new ArrayList<String>(Math.clamp(count, 0, 16));
+        var strings = new ArrayList<String>(Math.clamp(count, 0, 16));
         for (int n = 0; n < count; n++) {
             int length = in.getInt();
             int from = in.position();
             // Advancing the position first rejects an out-of-range length before memory is
             // allocated.
             in.position(from + length);
-            texts.add(new String(in.array(), from, length, StandardCharsets.UTF_8));
+            strings.add(new String(in.array(), from, length, StandardCharsets.UTF_8));
         }
-        return texts;
+        return strings;
     }
 
-    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> form)
+    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> decoder)
             throws MalformedFrameException {
         try {
-            return form.apply(ByteBuffer.wrap(bytes));
+            return decoder.apply(ByteBuffer.wrap(bytes));
         } catch (ApiException e) {
             throw e;
         } catch (RuntimeException e) {
@@ -217,31 +220,32 @@ public final class RpcCodec {
     }
 
     /** Decodes the attempt ID from the body of a cancel or chunk request. */
-    public static long number(byte[] bytes) throws MalformedFrameException {
+    public static long decodeAttemptId(byte[] bytes) throws MalformedFrameException {
         return read(bytes, ByteBuffer::getLong);
     }
 
-    public static byte[] answer(ApiResponse answer) {
-        ApiResponse.QueryMeta known = answer.known();
+    public static byte[] encodeResponse(ApiResponse response) {
+        ApiResponse.QueryMeta meta = response.queryMeta();
         int flags =
-                (known.leader() ? KNOWN_LEADER : 0)
-                        | (known.filtered() ? FILTERED : 0)
-                        | (answer.content() == null ? 0 : IN_PIECES);
-        var texts = new ArrayList<String>();
-        if (answer.contentType() != null) {
-            texts.add(answer.contentType());
-            answer.headers().forEach(line -> texts.addAll(List.of(line.name(), line.value())));
+                (meta.leader() ? KNOWN_LEADER : 0)
+                        | (meta.filtered() ? FILTERED : 0)
+                        | (response.content() == null ? 0 : CHUNKED);
+        var strings = new ArrayList<String>();
+        if (response.contentType() != null) {
+            strings.add(response.contentType());
+            response.headers()
+                    .forEach(header -> strings.addAll(List.of(header.name(), header.value())));
         }
         return join(
-                ANSWER_HEAD,
+                RESPONSE_HEADER_BYTES,
                 out ->
-                        out.put(FINE)
+                        out.put(OK)
                                 .put((byte) flags)
-                                .putShort((short) answer.status())
-                                .putLong(known.index())
-                                .putLong(known.lastContactMillis()),
-                texts,
-                answer.body());
+                                .putShort((short) response.status())
+                                .putLong(meta.index())
+                                .putLong(meta.lastContactMillis()),
+                strings,
+                response.body());
     }
 
     /**
@@ -250,27 +254,27 @@ public final class RpcCodec {
      * @param chunks fetches the body if the response is streamed
      * @throws ApiException if the frame contains an error
      */
-    public static ApiResponse answer(byte[] bytes, StreamingBody pieces)
+    public static ApiResponse decodeResponse(byte[] bytes, StreamingBody chunks)
             throws MalformedFrameException {
         return read(
                 bytes,
                 in -> {
-                    requireFine(in);
+                    throwIfError(in);
                     byte flags = in.get();
                     int status = in.getShort();
                     long index = in.getLong();
                     long lastContact = in.getLong();
-                    List<String> texts = texts(in);
-                    var headers = new ArrayList<Header>(texts.size() / 2);
-                    for (int at = 1; at < texts.size(); at += 2) {
-                        headers.add(new Header(texts.get(at), texts.get(at + 1)));
+                    List<String> strings = readStrings(in);
+                    var headers = new ArrayList<Header>(strings.size() / 2);
+                    for (int i = 1; i < strings.size(); i += 2) {
+                        headers.add(new Header(strings.get(i), strings.get(i + 1)));
                     }
                     return new ApiResponse(
                             status,
-                            texts.isEmpty() ? null : texts.getFirst(),
-                            ByteArrays.rest(in),
+                            strings.isEmpty() ? null : strings.getFirst(),
+                            ByteArrays.readRemaining(in),
                             headers,
-                            (flags & IN_PIECES) == 0 ? null : pieces,
+                            (flags & CHUNKED) == 0 ? null : chunks,
                             new ApiResponse.QueryMeta(
                                     (flags & FILTERED) != 0,
                                     index,
@@ -279,29 +283,29 @@ public final class RpcCodec {
                 });
     }
 
-    public static byte[] piece(ChunkWriter.Piece piece) {
-        return ByteArrays.of(FINE, (byte) (piece.last() ? 1 : 0), piece.bytes());
+    public static byte[] chunk(ChunkWriter.Chunk chunk) {
+        return ByteArrays.of(OK, (byte) (chunk.last() ? 1 : 0), chunk.bytes());
     }
 
-    public static ChunkWriter.Piece piece(byte[] bytes) throws MalformedFrameException {
+    public static ChunkWriter.Chunk chunk(byte[] bytes) throws MalformedFrameException {
         return read(
                 bytes,
                 in -> {
-                    requireFine(in);
+                    throwIfError(in);
                     boolean last = in.get() != 0;
-                    return new ChunkWriter.Piece(ByteArrays.rest(in), last);
+                    return new ChunkWriter.Chunk(ByteArrays.readRemaining(in), last);
                 });
     }
 
     public static byte[] status(RemoteServer.Status status) {
-        return ByteArrays.of(FINE, Json.write(status));
+        return ByteArrays.of(OK, Json.write(status));
     }
 
     public static RemoteServer.Status status(byte[] bytes) throws MalformedFrameException {
         return read(
                 bytes,
                 in -> {
-                    requireFine(in);
+                    throwIfError(in);
                     return Json.read(
                             bytes, in.position(), in.remaining(), RemoteServer.Status.class);
                 });
@@ -312,10 +316,11 @@ public final class RpcCodec {
                 ERROR, error.kind().name(), error.text().getBytes(StandardCharsets.UTF_8));
     }
 
-    private static void requireFine(ByteBuffer in) {
-        if (in.get() != FINE) {
-            ApiException.Kind kind = kind(ByteArrays.text(in));
-            throw new ApiException(kind, new String(ByteArrays.rest(in), StandardCharsets.UTF_8));
+    private static void throwIfError(ByteBuffer in) {
+        if (in.get() != OK) {
+            ApiException.Kind kind = kind(ByteArrays.readString(in));
+            throw new ApiException(
+                    kind, new String(ByteArrays.readRemaining(in), StandardCharsets.UTF_8));
         }
     }
 

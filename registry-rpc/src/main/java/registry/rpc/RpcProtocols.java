@@ -65,7 +65,7 @@ public final class RpcProtocols {
             implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
-            request.refuse("this connection does not accept requests");
+            request.reject("this connection does not accept requests");
         }
 
         @Override

@@ -12,10 +12,10 @@ public interface RpcTarget {
      *
      * @param retryState supplies the request ID and the time that the server may wait for a leader
      */
-    ApiResponse ask(ServerRequest request, RetryState attempts) throws InterruptedException;
+    ApiResponse send(ServerRequest request, RetryState retryState) throws InterruptedException;
 
     static RpcTarget local(ServerClient serverClient) {
-        return (request, attempts) ->
-                WriteContext.as(attempts.id(), () -> serverClient.call(request));
+        return (request, retryState) ->
+                WriteContext.as(retryState.requestId(), () -> serverClient.call(request));
     }
 }

@@ -11,8 +11,10 @@ public final class TokenContext {
 
     /** Runs an operation with {@code secret} as the current token. */
     public static <T, X extends Throwable> T as(
-            String secret, ScopedValue.CallableOp<? extends T, X> work) throws X {
-        return secret.equals(secret()) ? work.call() : ScopedValue.where(SECRET, secret).call(work);
+            String secret, ScopedValue.CallableOp<? extends T, X> operation) throws X {
+        return secret.equals(secret())
+                ? operation.call()
+                : ScopedValue.where(SECRET, secret).call(operation);
     }
 
     /** Returns the current token's secret ID, or an empty string for the anonymous token. */

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * several commands for one write must propose them in the same order on every attempt.
  */
 public final class WriteContext {
-    private static final ScopedValue<WriteContext> NOW = ScopedValue.newInstance();
+    private static final ScopedValue<WriteContext> CURRENT = ScopedValue.newInstance();
 
     private final RequestId id;
     private int parts;
@@ -23,24 +23,26 @@ public final class WriteContext {
      * unchanged.
      */
     public static <T, X extends Throwable> T as(
-            @Nullable RequestId id, ScopedValue.CallableOp<? extends T, X> work) throws X {
-        return id == null ? work.call() : ScopedValue.where(NOW, new WriteContext(id)).call(work);
+            @Nullable RequestId id, ScopedValue.CallableOp<? extends T, X> operation) throws X {
+        return id == null
+                ? operation.call()
+                : ScopedValue.where(CURRENT, new WriteContext(id)).call(operation);
     }
 
     /** Returns the current request ID, or null if there is none. */
     public static @Nullable RequestId id() {
-        return NOW.isBound() ? NOW.get().id : null;
+        return CURRENT.isBound() ? CURRENT.get().id : null;
     }
 
     /** Returns the current write's ID if it is a retry that has not proposed any command. */
     public static Optional<RequestId> unloggedRetry() {
-        return NOW.isBound() && NOW.get().id.isRetry() && NOW.get().parts == 0
-                ? Optional.of(NOW.get().id)
+        return CURRENT.isBound() && CURRENT.get().id.isRetry() && CURRENT.get().parts == 0
+                ? Optional.of(CURRENT.get().id)
                 : Optional.empty();
     }
 
     /** Returns the position of the next command within the current write, starting at 0. */
     public static int nextPart() {
-        return NOW.get().parts++;
+        return CURRENT.get().parts++;
     }
 }

@@ -29,7 +29,7 @@ class ChunkWriterTest {
             }
             var fetched = new ChunkWriter();
             startWriter(fetched);
-            ChunkWriter.Piece chunk = fetched.read();
+            ChunkWriter.Chunk chunk = fetched.read();
             while (chunk.bytes().length == 0) {
                 assertThat(chunk.last()).isFalse();
                 chunk = fetched.read();

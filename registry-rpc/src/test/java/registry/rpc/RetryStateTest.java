@@ -34,7 +34,8 @@ class RetryStateTest {
 
     private static @Nullable Kind fail(RetryState write, Kind failure, long atMillis) {
         long now = TimeUnit.MILLISECONDS.toNanos(atMillis);
-        ApiException error = write.failed(new ApiException(failure, failure.name()), now, now);
+        ApiException error =
+                write.recordFailure(new ApiException(failure, failure.name()), now, now);
         return error == null ? null : error.kind();
     }
 
@@ -42,9 +43,9 @@ class RetryStateTest {
     void attemptAfterUnknownOutcomeIsMarkedAsRetry() {
         RetryState write = write(true, LEADER_WAIT_MILLIS);
         fail(write, Kind.NO_LEADER, 10);
-        assertThat(write.id().isRetry()).isFalse();
+        assertThat(write.requestId().isRetry()).isFalse();
         fail(write, Kind.UNKNOWN, 20);
-        assertThat(write.id().isRetry()).isTrue();
+        assertThat(write.requestId().isRetry()).isTrue();
     }
 
     /**
@@ -115,18 +116,19 @@ class RetryStateTest {
         var read = new RetryState(null, LEADER_WAIT_MILLIS, 1_000, Duration.ofMinutes(5), 0);
         var noLeader = ApiException.noLeader();
         long minute = TimeUnit.MINUTES.toNanos(1);
-        assertThat(read.failed(noLeader, 0, minute)).isNull();
-        assertThat(read.failed(noLeader, minute, minute + 1)).isNull();
-        assertThat(read.failed(noLeader, 2 * minute, 2 * minute)).isEqualTo(noLeader);
+        assertThat(read.recordFailure(noLeader, 0, minute)).isNull();
+        assertThat(read.recordFailure(noLeader, minute, minute + 1)).isNull();
+        assertThat(read.recordFailure(noLeader, 2 * minute, 2 * minute)).isEqualTo(noLeader);
         // After the cutoff, slow failures no longer reset the deadline.
-        assertThat(read.failed(noLeader, 0, 10 * minute)).isEqualTo(noLeader);
+        assertThat(read.recordFailure(noLeader, 0, 10 * minute)).isEqualTo(noLeader);
     }
 
     @Test
     void serverLeaderWaitIsLimitedByDeadline() {
         RetryState write = write(true, LEADER_WAIT_MILLIS);
-        assertThat(write.patienceMillis(0)).isEqualTo(1_000);
-        assertThat(write.patienceMillis(TimeUnit.MILLISECONDS.toNanos(6_500))).isEqualTo(500);
-        assertThat(write.patienceMillis(TimeUnit.MILLISECONDS.toNanos(8_000))).isZero();
+        assertThat(write.serverLeaderWaitMillis(0)).isEqualTo(1_000);
+        assertThat(write.serverLeaderWaitMillis(TimeUnit.MILLISECONDS.toNanos(6_500)))
+                .isEqualTo(500);
+        assertThat(write.serverLeaderWaitMillis(TimeUnit.MILLISECONDS.toNanos(8_000))).isZero();
     }
 }

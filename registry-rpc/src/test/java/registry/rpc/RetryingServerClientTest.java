@@ -28,7 +28,7 @@ class RetryingServerClientTest {
     private final RetryingServerClient client =
             new RetryingServerClient() {
                 @Override
-                protected RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+                protected RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
                     return failed == first ? second : first;
                 }
 
@@ -38,17 +38,17 @@ class RetryingServerClientTest {
                 }
 
                 @Override
-                protected ApiException noServer() {
+                protected ApiException noServerError() {
                     return ApiException.noLeader();
                 }
 
                 @Override
-                protected int patienceMillis() {
+                protected int maxServerLeaderWaitMillis() {
                     return 1_000;
                 }
 
                 @Override
-                protected boolean needsWriteIds() {
+                protected boolean requiresRequestIds() {
                     return requestIdsRequired;
                 }
             };
@@ -62,9 +62,9 @@ class RetryingServerClientTest {
         }
 
         @Override
-        public ApiResponse ask(ServerRequest request, RetryState retryState) {
+        public ApiResponse send(ServerRequest request, RetryState retryState) {
             if (request.isWrite()) {
-                sent.add(retryState.id());
+                sent.add(retryState.requestId());
             }
             if (!failures.isEmpty()) {
                 throw new ApiException(failures.removeFirst(), name);

@@ -45,7 +45,7 @@ class RpcCodecTest {
     void responseRoundTripsWithHeaders() throws RpcCodec.MalformedFrameException {
         ApiResponse response = ApiResponse.text(409, "no").with("X-A", "1");
         var reply = response.with(new ApiResponse.QueryMeta(true, 9, true, 42));
-        assertThat(RpcCodec.answer(RpcCodec.answer(reply), out -> {}))
+        assertThat(RpcCodec.decodeResponse(RpcCodec.encodeResponse(reply), out -> {}))
                 .usingRecursiveComparison()
                 .isEqualTo(reply);
     }

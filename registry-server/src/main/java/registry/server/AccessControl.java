@@ -100,18 +100,18 @@ final class AccessControl implements AclFilter {
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {
         CompiledPolicy rules = caller.rules();
-        if (rules.equals(CompiledPolicy.ALL) || rules.isOnlyWarning()) {
+        if (rules.equals(CompiledPolicy.ALL) || rules.isWarnMode()) {
             return hidden;
         }
         String name = request.name();
         if (request.route().has(RouteFlag.OF_SERVICE)) {
-            return rules.allow(Permission.read(Resource.SERVICE, name))
+            return rules.allows(Permission.read(Resource.SERVICE, name))
                     ? hidden
-                    : rules.grantSomeBelow(Permission.read(Resource.NODE, ""));
+                    : rules.grantsAnyWithPrefix(Permission.read(Resource.NODE, ""));
         }
         return ServerRoute.queryOptions(request).reportsFiltered(rules, request, hidden)
                 && (!request.route().has(RouteFlag.OF_NODE)
-                        || rules.allow(Permission.read(Resource.NODE, name)));
+                        || rules.allows(Permission.read(Resource.NODE, name)));
     }
 
     /**

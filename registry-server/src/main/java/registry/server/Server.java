@@ -222,7 +222,7 @@ public final class Server implements ServerClient, AutoCloseable {
             throw e;
         }
         if (answer.status() == CONFLICT) {
-            retryFence.confirm(ApiException.refused("the transaction was rolled back"), mayUseLog);
+            retryFence.confirm(ApiException.rejected("the transaction was rolled back"), mayUseLog);
         }
         return answer;
     }

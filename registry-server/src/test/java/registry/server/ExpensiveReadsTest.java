@@ -67,7 +67,7 @@ class ExpensiveReadsTest {
 
     /** Takes all permits of the flooder, as its other reads would. */
     private static ClientQuota.Permit occupy() throws InterruptedException {
-        return ClientQuota.LONG_READS_PER_CLIENT.take(FLOODER, Long.MAX_VALUE);
+        return ClientQuota.LONG_READS_PER_CLIENT.acquire(FLOODER, Long.MAX_VALUE);
     }
 
     static Stream<ServerRequest> expensiveReads() {

@@ -54,7 +54,7 @@ class ServerTest {
                                 ServerRequest.of(KvEndpoint.GET, "a", request.params())
                                         .with(Consistency.STALE)));
         assertThat(stale.found()).isTrue();
-        assertThat(stale.known().leader()).isFalse();
+        assertThat(stale.queryMeta().leader()).isFalse();
     }
 
     @Test
@@ -70,7 +70,7 @@ class ServerTest {
         test.consensus.elect();
         test.put("a", "1");
         test.consensus.follow("another");
-        assertThat(TestServer.get(test.ask(stale)).known().leader()).isTrue();
+        assertThat(TestServer.get(test.ask(stale)).queryMeta().leader()).isTrue();
     }
 
     @Test

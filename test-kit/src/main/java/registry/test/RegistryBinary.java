@@ -39,20 +39,20 @@ final class RegistryBinary {
         String cache = System.getenv("XDG_CACHE_HOME");
         // The checksum gives each build its own directory.
         long checksum = ((JarURLConnection) tarball.openConnection()).getJarEntry().getCrc();
-        Path folder =
+        Path directory =
                 Path.of(cache == null ? System.getProperty("user.home") + "/.cache" : cache)
                         .resolve("registry/%08x".formatted(checksum));
-        if (!Files.exists(folder)) {
-            var command = new ProcessBuilder("sh", "-c", UNPACK, folder.toString());
+        if (!Files.exists(directory)) {
+            var command = new ProcessBuilder("sh", "-c", UNPACK, directory.toString());
             Process shell = command.redirectError(Redirect.INHERIT).start();
             try (var in = tarball.openStream();
                     var out = shell.getOutputStream()) {
                 in.transferTo(out);
             }
             if (shell.waitFor() != 0) {
-                throw new IOException("failed to unpack the registry distribution to " + folder);
+                throw new IOException("failed to unpack the registry distribution to " + directory);
             }
         }
-        return folder.toString();
+        return directory.toString();
     }
 }

@@ -37,7 +37,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     /** Matches the description of one agent in the JSON output of {@code registry test-cluster}. */
     private static final Pattern AGENT = Pattern.compile("\"(\\w+)\":\\{(\"[^{}]+)");
 
-    private static final Pattern MEMBER = Pattern.compile("\"(\\w+)\":\"?([^\",{}]*)");
+    private static final Pattern FIELD = Pattern.compile("\"(\\w+)\":\"?([^\",{}]*)");
 
     private final List<String> options;
     private final Map<String, Agent> agents = new TreeMap<>();
@@ -54,9 +54,9 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
      * @param options additional flags for {@code registry test-cluster}, such as {@code -clients=2}
      */
     public static TestCluster of(int servers, String... options) {
-        var all = new ArrayList<>(List.of("test-cluster", "-servers=" + servers));
-        all.addAll(List.of(options));
-        return new TestCluster(all);
+        var arguments = new ArrayList<>(List.of("test-cluster", "-servers=" + servers));
+        arguments.addAll(List.of(options));
+        return new TestCluster(arguments);
     }
 
     @Override
@@ -66,7 +66,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
             var command = new ArrayList<>(List.of(RegistryBinary.path()));
             command.addAll(options);
             process = new ProcessBuilder(command).redirectError(Redirect.INHERIT).start();
-            readAnswer();
+            readResponse();
         }
     }
 
@@ -94,7 +94,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
      * frozen agents. Indexes are not reset.
      */
     public void reset() {
-        tell("reset");
+        send("reset");
     }
 
     /** Returns the agent with the given name, such as {@code s1}. */
@@ -113,7 +113,9 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
      */
     public Agent awaitLeader() {
         List<Agent> servers =
-                agents.values().stream().filter(agent -> agent.told.containsKey("server")).toList();
+                agents.values().stream()
+                        .filter(agent -> agent.fields.containsKey("server"))
+                        .toList();
         for (int tries = 0; tries < 3000; tries++) {
             List<String> leaders = servers.stream().map(Agent::leader).toList();
             for (Agent server : servers) {
@@ -128,33 +130,33 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
         throw new IllegalStateException("timed out waiting for a leader");
     }
 
-    private void tell(String command) {
+    private void send(String command) {
         io(() -> {
             process.getOutputStream().write((command + "\n").getBytes(UTF_8));
             process.getOutputStream().flush();
             return command;
         });
-        readAnswer();
+        readResponse();
     }
 
-    private void readAnswer() {
-        String answer = io(process.inputReader(UTF_8)::readLine);
-        if (answer == null || answer.startsWith("{\"error\"")) {
+    private void readResponse() {
+        String response = io(process.inputReader(UTF_8)::readLine);
+        if (response == null || response.startsWith("{\"error\"")) {
             throw new IllegalStateException(
-                    answer == null
+                    response == null
                             ? "registry test-cluster exited; see its standard error"
-                            : answer);
+                            : response);
         }
-        AGENT.matcher(answer)
+        AGENT.matcher(response)
                 .results()
                 .forEach(agent ->
-                        agents.computeIfAbsent(agent.group(1), Agent::new).told =
-                                members(agent.group(2)));
-        token = members(answer).getOrDefault("token", "");
+                        agents.computeIfAbsent(agent.group(1), Agent::new).fields =
+                                parseFields(agent.group(2)));
+        token = parseFields(response).getOrDefault("token", "");
     }
 
-    private static Map<String, String> members(String json) {
-        return MEMBER.matcher(json)
+    private static Map<String, String> parseFields(String json) {
+        return FIELD.matcher(json)
                 .results()
                 .collect(Collectors.toMap(m -> m.group(1), m -> m.group(2), (a, b) -> b));
     }
@@ -176,7 +178,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
         private final String name;
 
         /** The fields of the agent's latest description. */
-        private Map<String, String> told = Map.of();
+        private Map<String, String> fields = Map.of();
 
         private Agent(String name) {
             this.name = name;
@@ -191,32 +193,32 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
          * Returns the {@code HOST:PORT} of a listener: {@code dns}, {@code gossip} or {@code
          * server}.
          */
-        public String address(String of) {
-            return told.getOrDefault(of, "");
+        public String address(String listener) {
+            return fields.getOrDefault(listener, "");
         }
 
         /** Kills the process with SIGKILL and waits until it has exited. */
         public void kill() {
             shell(
                     "kill -9 %1$s; while kill -0 %1$s; do sleep 0.01; done"
-                            .formatted(told.get("pid")));
+                            .formatted(fields.get("pid")));
         }
 
         /**
          * Suspends the process with SIGSTOP. It keeps its connections open but does not respond.
          */
         public void freeze() {
-            shell("kill -STOP " + told.get("pid"));
+            shell("kill -STOP " + fields.get("pid"));
         }
 
         /** Resumes a frozen process. */
         public void thaw() {
-            shell("kill -CONT " + told.get("pid"));
+            shell("kill -CONT " + fields.get("pid"));
         }
 
         /** Restarts a killed agent with its data and addresses, and waits until it responds. */
         public void start() {
-            tell("start " + name);
+            send("start " + name);
         }
 
         /**
@@ -227,8 +229,8 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
             try {
                 URLConnection api = http().resolve("/v1/status/leader").toURL().openConnection();
                 api.setReadTimeout(500);
-                try (InputStream answer = api.getInputStream()) {
-                    return new String(answer.readAllBytes(), UTF_8).replaceAll("[\"\\s]", "");
+                try (InputStream response = api.getInputStream()) {
+                    return new String(response.readAllBytes(), UTF_8).replaceAll("[\"\\s]", "");
                 }
             } catch (IOException e) {
                 return "";

@@ -20,9 +20,9 @@ import registry.api.json.Json;
  * The description from which {@link RequestBodyDecoder} builds a record. It is derived from the
  * same annotations that {@link Json} uses.
  */
-record GoRecord(Constructor<?> constructor, List<Part> parts) {
+record GoRecord(Constructor<?> constructor, List<Component> parts) {
     /** The cached description of each record class. */
-    static final ClassValue<GoRecord> ALL =
+    static final ClassValue<GoRecord> BY_CLASS =
             new ClassValue<>() {
                 @Override
                 protected GoRecord computeValue(Class<?> type) {
@@ -41,14 +41,14 @@ record GoRecord(Constructor<?> constructor, List<Part> parts) {
      *     InheritsFields}
      * @param defaultValue the value to use if the field is missing
      */
-    record Part(
+    record Component(
             String name,
             List<String> spellings,
             Type type,
             boolean nullable,
             boolean unwrapped,
-            List<Part> others,
-            @Nullable Object absent) {
+            List<Component> inherited,
+            @Nullable Object defaultValue) {
         boolean isRecord() {
             return type instanceof Class<?> plain && plain.isRecord();
         }
@@ -61,45 +61,48 @@ record GoRecord(Constructor<?> constructor, List<Part> parts) {
         try {
             Constructor<?> constructor = type.getDeclaredConstructor(types);
             constructor.setAccessible(true);
-            return new GoRecord(constructor, Stream.of(components).map(GoRecord::part).toList());
+            return new GoRecord(
+                    constructor, Stream.of(components).map(GoRecord::describeComponent).toList());
         } catch (NoSuchMethodException e) {
             throw new IllegalArgumentException(e);
         }
     }
 
-    private static Part part(RecordComponent component) {
+    private static Component describeComponent(RecordComponent component) {
         Method accessor = component.getAccessor();
         var property = accessor.getAnnotation(JsonProperty.class);
         var alias = accessor.getAnnotation(JsonAlias.class);
-        String absent = property == null ? "" : property.defaultValue();
+        String defaultJson = property == null ? "" : property.defaultValue();
         String name = ConsulNamingStrategy.of(component);
         Type type = component.getGenericType();
         boolean nullable = component.getAnnotatedType().isAnnotationPresent(Nullable.class);
         boolean unwrapped = accessor.isAnnotationPresent(JsonUnwrapped.class);
         var records = accessor.getAnnotation(InheritsFields.class);
-        List<Part> others =
+        List<Component> inherited =
                 Stream.of(records == null ? new Class<?>[0] : records.value())
-                        .flatMap(each -> ALL.get(each).parts().stream())
+                        .flatMap(each -> BY_CLASS.get(each).parts().stream())
                         .toList();
         JsonNode json =
-                Json.tree((absent.isEmpty() ? "null" : absent).getBytes(StandardCharsets.UTF_8));
-        return new Part(
+                Json.tree(
+                        (defaultJson.isEmpty() ? "null" : defaultJson)
+                                .getBytes(StandardCharsets.UTF_8));
+        return new Component(
                 name,
                 Stream.concat(
                                 Stream.of(name),
                                 alias == null ? Stream.of() : Stream.of(alias.value()))
-                        .map(RequestBodyDecoder::spelling)
+                        .map(RequestBodyDecoder::normalizeName)
                         .toList(),
                 type,
                 nullable,
                 unwrapped,
-                others,
-                nullable || unwrapped || !others.isEmpty() || type == Instant.class
+                inherited,
+                nullable || unwrapped || !inherited.isEmpty() || type == Instant.class
                         ? null
                         : new GoValue(name, json).as(type));
     }
 
-    Object make(@Nullable Object[] values) {
+    Object instantiate(@Nullable Object[] values) {
         try {
             return constructor.newInstance(values);
         } catch (ReflectiveOperationException e) {

@@ -21,7 +21,7 @@ import registry.api.json.Json;
  *     has the path of its list, and the body itself has an empty path.
  */
 record GoValue(String path, JsonNode json) {
-    private static final int MOST_SHOWN = 100;
+    private static final int MAX_QUOTED_LENGTH = 100;
 
     /** Returns the last element of the path. */
     String name() {
@@ -83,11 +83,12 @@ record GoValue(String path, JsonNode json) {
         try {
             byte[] bytes = Base64.getDecoder().decode(text);
             if (text.length() % 4 != 0) {
-                throw RequestBodyDecoder.fault(path + " is not valid base64: missing padding");
+                throw RequestBodyDecoder.decodeError(
+                        path + " is not valid base64: missing padding");
             }
             return bytes;
         } catch (IllegalArgumentException e) {
-            throw RequestBodyDecoder.fault(path + " is not valid base64: " + e.getMessage());
+            throw RequestBodyDecoder.decodeError(path + " is not valid base64: " + e.getMessage());
         }
     }
 
@@ -100,9 +101,9 @@ record GoValue(String path, JsonNode json) {
             String text = expect("a duration", json.isTextual()).asText("");
             return text.isEmpty() ? Duration.ZERO : GoDuration.parse(text);
         } catch (ArithmeticException e) {
-            throw RequestBodyDecoder.fault("time: " + path + " is too long");
+            throw RequestBodyDecoder.decodeError("time: " + path + " is too long");
         } catch (IllegalArgumentException e) {
-            throw RequestBodyDecoder.fault("time: " + e.getMessage());
+            throw RequestBodyDecoder.decodeError("time: " + e.getMessage());
         }
     }
 
@@ -117,11 +118,11 @@ record GoValue(String path, JsonNode json) {
     }
 
     private SortedMap<String, Object> map(Type type) {
-        var read = new TreeMap<String, Object>();
+        var entries = new TreeMap<String, Object>();
         object().properties()
                 .forEach(entry ->
-                        read.put(entry.getKey(), new GoValue(path, entry.getValue()).as(type)));
-        return Collections.unmodifiableSortedMap(read);
+                        entries.put(entry.getKey(), new GoValue(path, entry.getValue()).as(type)));
+        return Collections.unmodifiableSortedMap(entries);
     }
 
     JsonNode object() {
@@ -132,18 +133,18 @@ record GoValue(String path, JsonNode json) {
      * Returns the JSON if it is null or {@code matches} is true, and otherwise throws an error that
      * names the expected type.
      */
-    JsonNode expect(String type, boolean fits) {
-        if (fits || json.isNull()) {
+    JsonNode expect(String type, boolean matches) {
+        if (matches || json.isNull()) {
             return json;
         }
         String text = json.toString();
-        throw RequestBodyDecoder.fault(
+        throw RequestBodyDecoder.decodeError(
                 "%s: expected %s, not %s"
                         .formatted(
                                 path.isEmpty() ? "body" : path,
                                 type,
-                                text.length() > MOST_SHOWN
-                                        ? text.substring(0, MOST_SHOWN) + "…"
+                                text.length() > MAX_QUOTED_LENGTH
+                                        ? text.substring(0, MAX_QUOTED_LENGTH) + "…"
                                         : text));
     }
 }

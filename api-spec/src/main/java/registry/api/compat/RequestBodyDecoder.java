@@ -38,7 +38,7 @@ public final class RequestBodyDecoder {
     private static final JsonFactory FACTORY = factory();
 
     /** The values that leave a nullable component null. */
-    private static final Set<Object> NOTHING =
+    private static final Set<Object> EMPTY_VALUES =
             Set.of("", Duration.ZERO, Json.mapper().createObjectNode());
 
     /**
@@ -68,16 +68,16 @@ public final class RequestBodyDecoder {
                 .properties()
                 .forEach(entry ->
                         unread.put(
-                                spelling(entry.getKey()),
+                                normalizeName(entry.getKey()),
                                 new GoValue(path + entry.getKey(), entry.getValue())));
     }
 
     /** Normalizes a field name, so that {@code ServiceID} and {@code service_id} are equivalent. */
-    static String spelling(String name) {
+    static String normalizeName(String name) {
         return name.toLowerCase(Locale.ROOT).replace("_", "");
     }
 
-    static ApiException fault(String text) {
+    static ApiException decodeError(String text) {
         return ApiException.badRequest("Request decode failed: " + text);
     }
 
@@ -91,16 +91,16 @@ public final class RequestBodyDecoder {
         try (JsonParser parser = FACTORY.createParser(json)) {
             JsonNode node = Json.mapper().readTree(parser);
             if (node == null) {
-                throw fault("EOF");
+                throw decodeError("EOF");
             }
             return new GoValue("", node);
         } catch (IOException e) {
-            throw fault(e);
+            throw decodeError(e);
         }
     }
 
-    private static ApiException fault(IOException cause) {
-        return fault(
+    private static ApiException decodeError(IOException cause) {
+        return decodeError(
                 switch (cause) {
                     case JsonEOFException _ -> "unexpected EOF";
                     case JsonProcessingException e -> e.getOriginalMessage();
@@ -120,7 +120,7 @@ public final class RequestBodyDecoder {
     static <T> T read(GoValue object, Function<RequestBodyDecoder, T> reader) {
         var body = new RequestBodyDecoder(object);
         T value = reader.apply(body);
-        body.refuseUnread();
+        body.rejectUnknownFields();
         return value;
     }
 
@@ -134,11 +134,11 @@ public final class RequestBodyDecoder {
         try (JsonParser parser = FACTORY.createParser(json)) {
             T value = Json.mapper().readValue(parser, type);
             if (value == null) {
-                throw fault("expected an object, not null");
+                throw decodeError("expected an object, not null");
             }
             return value;
         } catch (IOException e) {
-            throw fault(e);
+            throw decodeError(e);
         }
     }
 
@@ -156,10 +156,10 @@ public final class RequestBodyDecoder {
      * @param sizeCheck receives the number of elements before they are read, and may throw to
      *     reject the request
      */
-    public static <T> List<T> readList(byte[] json, Class<T> type, IntConsumer size) {
+    public static <T> List<T> readList(byte[] json, Class<T> type, IntConsumer sizeCheck) {
         GoValue list = parse(json);
         JsonNode elements = list.expect("a list", list.json().isArray());
-        size.accept(elements.size());
+        sizeCheck.accept(elements.size());
         return elements.valueStream()
                 .map(element -> read(new GoValue("", element), body -> body.record(type)))
                 .toList();
@@ -171,16 +171,16 @@ public final class RequestBodyDecoder {
      *
      * @param message the error message
      */
-    public void limit(String name, int most, String fault) {
-        GoValue list = unread.get(spelling(name));
-        if (list != null && list.json().size() > most) {
-            throw ApiException.badRequest(fault);
+    public void limit(String name, int maxSize, String message) {
+        GoValue list = unread.get(normalizeName(name));
+        if (list != null && list.json().size() > maxSize) {
+            throw ApiException.badRequest(message);
         }
     }
 
     /** Returns whether a field is present, even with a null value, and has not been read yet. */
     public boolean has(String name) {
-        return unread.containsKey(spelling(name));
+        return unread.containsKey(normalizeName(name));
     }
 
     /**
@@ -188,8 +188,8 @@ public final class RequestBodyDecoder {
      * be null in the result.
      */
     public <T> T record(Class<T> type) {
-        GoRecord form = GoRecord.ALL.get(type);
-        Object[] values = form.parts().stream().map(this::component).toArray();
+        GoRecord description = GoRecord.BY_CLASS.get(type);
+        Object[] values = description.parts().stream().map(this::component).toArray();
         var ignored = type.getAnnotation(JsonIgnoreProperties.class);
         if (ignored != null) {
             ignore(ignored.value());
@@ -197,15 +197,15 @@ public final class RequestBodyDecoder {
         if (type.isAnnotationPresent(IgnoresUnknownFields.class)) {
             ignoreRest();
         }
-        return type.cast(form.make(values));
+        return type.cast(description.instantiate(values));
     }
 
-    private @Nullable Object component(GoRecord.Part part) {
+    private @Nullable Object component(GoRecord.Component part) {
         if (part.unwrapped()) {
             return record((Class<?>) part.type());
         }
-        if (!part.others().isEmpty()) {
-            return members(part.others());
+        if (!part.inherited().isEmpty()) {
+            return rawFields(part.inherited());
         }
         GoValue value = take(part.spellings());
         if (part.type() == Instant.class) {
@@ -213,27 +213,27 @@ public final class RequestBodyDecoder {
         }
         if (part.nullable()) {
             Object read = value == null ? "" : value.as(part.type());
-            return NOTHING.contains(read) || read instanceof byte[] bytes && bytes.length == 0
+            return EMPTY_VALUES.contains(read) || read instanceof byte[] bytes && bytes.length == 0
                     ? null
                     : read;
         }
         // Go clients send unset structs with all their fields at zero values.
         return value == null || part.isRecord() && value.isUnset()
-                ? part.absent()
+                ? part.defaultValue()
                 : value.as(part.type());
     }
 
     /** Validates the fields of the given components and returns their original JSON. */
-    private Map<String, JsonNode> members(List<GoRecord.Part> parts) {
-        var members = new HashMap<String, JsonNode>();
-        for (GoRecord.Part part : parts) {
+    private Map<String, JsonNode> rawFields(List<GoRecord.Component> parts) {
+        var fields = new HashMap<String, JsonNode>();
+        for (GoRecord.Component part : parts) {
             GoValue value = take(part.spellings());
             if (value != null) {
                 value.as(part.type());
-                members.put(part.name(), value.json());
+                fields.put(part.name(), value.json());
             }
         }
-        return members;
+        return fields;
     }
 
     /** Reads a string field, which is empty if it is missing. */
@@ -243,21 +243,21 @@ public final class RequestBodyDecoder {
 
     /** Reads a field, or returns null if it is missing. */
     public <T> @Nullable T optional(String name, Class<T> type) {
-        GoValue value = take(List.of(spelling(name)));
+        GoValue value = take(List.of(normalizeName(name)));
         return value == null ? null : type.cast(value.as(type));
     }
 
     /** Reads an array field, which is empty if it is missing. */
     @SuppressWarnings("unchecked")
     public <T> List<T> list(String name, Class<T> type) {
-        GoValue value = take(List.of(spelling(name)));
+        GoValue value = take(List.of(normalizeName(name)));
         return value == null ? List.of() : (List<T>) value.list(type);
     }
 
     /** Accepts and discards the given fields. */
     public void ignore(String... names) {
         for (String name : names) {
-            unread.remove(spelling(name));
+            unread.remove(normalizeName(name));
         }
     }
 
@@ -273,24 +273,24 @@ public final class RequestBodyDecoder {
     private @Nullable GoValue take(List<String> spellings) {
         GoValue found = null;
         for (String spelling : spellings) {
-            GoValue member = unread.remove(spelling);
-            if (found == null && member != null && !member.json().isNull()) {
-                found = member;
+            GoValue field = unread.remove(spelling);
+            if (found == null && field != null && !field.json().isNull()) {
+                found = field;
             }
         }
         return found;
     }
 
-    private void refuseUnread() {
-        unread.forEach((name, member) -> {
+    private void rejectUnknownFields() {
+        unread.forEach((name, field) -> {
             if (!UNSUPPORTED.contains(name)) {
-                throw fault("json: unknown field \"" + member.name() + "\"");
+                throw decodeError("json: unknown field \"" + field.name() + "\"");
             }
-            if (!member.isUnset() && !member.json().asText().equals("default")) {
-                throw fault(
-                        member.name()
+            if (!field.isUnset() && !field.json().asText().equals("default")) {
+                throw decodeError(
+                        field.name()
                                 + " is not supported and must be empty, but is "
-                                + member.json());
+                                + field.json());
             }
         });
     }

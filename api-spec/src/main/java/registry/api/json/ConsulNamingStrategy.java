@@ -18,13 +18,13 @@ public final class ConsulNamingStrategy extends NamingBase {
                     "ID", "IDS", "TTL", "HTTP", "HTTPS", "TCP", "UDP", "DNS", "TLS", "URL", "ACL",
                     "WAN", "LAN", "GRPC", "CAS");
     private static final Pattern WORD = Pattern.compile("_(.)");
-    private static final ConsulNamingStrategy NAMES = new ConsulNamingStrategy();
+    private static final ConsulNamingStrategy INSTANCE = new ConsulNamingStrategy();
 
     /** Returns the JSON field name of a record component. */
     public static String of(RecordComponent component) {
         JsonProperty property = component.getAccessor().getAnnotation(JsonProperty.class);
         return property == null || property.value().isEmpty()
-                ? NAMES.translate(component.getName())
+                ? INSTANCE.translate(component.getName())
                 : property.value();
     }
 
@@ -33,7 +33,7 @@ public final class ConsulNamingStrategy extends NamingBase {
      * service_id}.
      */
     public static String of(String key) {
-        return NAMES.translate(
+        return INSTANCE.translate(
                 WORD.matcher(key).replaceAll(word -> word.group(1).toUpperCase(Locale.ROOT)));
     }
 
@@ -41,9 +41,9 @@ public final class ConsulNamingStrategy extends NamingBase {
     public String translate(String name) {
         var out = new StringBuilder(name.length());
         int start = 0;
-        for (int at = 1; at <= name.length(); at++) {
-            if (at == name.length() || Character.isUpperCase(name.charAt(at))) {
-                String word = name.substring(start, at);
+        for (int i = 1; i <= name.length(); i++) {
+            if (i == name.length() || Character.isUpperCase(name.charAt(i))) {
+                String word = name.substring(start, i);
                 String upper = word.toUpperCase(Locale.ROOT);
                 if (upper.equals("IDS")) {
                     out.append("IDs");
@@ -52,7 +52,7 @@ public final class ConsulNamingStrategy extends NamingBase {
                 } else {
                     out.append(upper.charAt(0)).append(word, 1, word.length());
                 }
-                start = at;
+                start = i;
             }
         }
         return out.toString();

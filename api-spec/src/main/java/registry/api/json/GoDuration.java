@@ -50,24 +50,24 @@ public final class GoDuration {
         }
         Matcher part = PART.matcher(rest);
         BigDecimal nanos = BigDecimal.ZERO;
-        int at = 0;
-        while (text.length() <= 100 && part.region(at, rest.length()).lookingAt()) {
+        int position = 0;
+        while (text.length() <= 100 && part.region(position, rest.length()).lookingAt()) {
             BigDecimal unit = BigDecimal.valueOf(UNITS.getOrDefault(part.group(2), 0L));
             nanos = nanos.add(new BigDecimal(part.group(1)).multiply(unit));
-            at = part.end();
+            position = part.end();
         }
-        if (at == 0 || at < rest.length()) {
+        if (position == 0 || position < rest.length()) {
             throw new IllegalArgumentException(
                     "%s duration \"%s\", expected a number with a unit as in \"10s\" or \"1m30s\""
                             .formatted(
                                     rest.matches("[0-9.]+") ? "missing unit in" : "invalid", text));
         }
-        BigInteger whole = (negative ? nanos.negate() : nanos).toBigInteger();
-        if (whole.bitLength() >= Long.SIZE) {
+        BigInteger totalNanos = (negative ? nanos.negate() : nanos).toBigInteger();
+        if (totalNanos.bitLength() >= Long.SIZE) {
             throw new IllegalArgumentException(
                     "invalid duration \"" + text + "\", expected at most 292 years");
         }
-        return Duration.ofNanos(whole.longValue());
+        return Duration.ofNanos(totalNanos.longValue());
     }
 
     /**

@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
@@ -40,18 +40,18 @@ final class ClientAgentIT {
         other = cluster.node("c2");
     }
 
-    private static Answer get(Node node, String path) throws Exception {
+    private static Response get(Node node, String path) throws Exception {
         return node.client().get(path, PATIENCE);
     }
 
     private static JsonNode json(Node node, String path) throws Exception {
-        Answer answer = get(node, path);
+        Response answer = get(node, path);
         assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
         return JSON.readTree(answer.body());
     }
 
     private static String put(Node node, String path, String body) throws Exception {
-        Answer answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
+        Response answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
         assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
         return answer.text().strip();
     }
@@ -73,7 +73,7 @@ final class ClientAgentIT {
         Launcher.Result inspected = one.cli("snapshot", "inspect", file.toString());
         assertThat(inspected.exit()).as(inspected.all()).isZero();
         put(one, "/v1/kv/saved", "after");
-        Answer restored = other.client().upload("/v1/snapshot", file);
+        Response restored = other.client().upload("/v1/snapshot", file);
         assertThat(restored.status()).as(restored.text()).isEqualTo(200);
         assertThat(get(one, "/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
     }
@@ -96,7 +96,7 @@ final class ClientAgentIT {
                             "/v1/catalog/services",
                             "/v1/health/service/web?stale",
                             "/v1/health/state/any?consistent")) {
-                Answer answer = get(client, path);
+                Response answer = get(client, path);
                 assertThat(answer.status()).as(path).isEqualTo(500);
                 assertThat(answer.text()).as(path).contains("No known Consul servers");
             }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
@@ -46,7 +46,7 @@ final class ClosedPortIT {
         cluster.heal();
     }
 
-    private static Answer write(Node node) throws Exception {
+    private static Response write(Node node) throws Exception {
         return node.client().put("/v1/kv/closed/port", "x".getBytes(UTF_8), PATIENCE);
     }
 

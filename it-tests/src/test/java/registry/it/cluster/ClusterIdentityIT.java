@@ -24,7 +24,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
@@ -458,7 +458,7 @@ final class ClusterIdentityIT {
 
     private static String clusterOf(Node agent, String consistency) throws InterruptedException {
         try {
-            Answer response = get(agent, "/v1/kv/cluster?raw&" + consistency);
+            Response response = get(agent, "/v1/kv/cluster?raw&" + consistency);
             return response.status() >= 500 ? NO_CLUSTER : response.text();
         } catch (IOException notRunning) {
             return NO_CLUSTER;
@@ -508,7 +508,7 @@ final class ClusterIdentityIT {
 
     /** Returns whether a new session acquires the lock. */
     private static boolean tryLock(Node agent) throws Exception {
-        Answer created = put(agent, "/v1/session/create", "{\"NodeChecks\": []}");
+        Response created = put(agent, "/v1/session/create", "{\"NodeChecks\": []}");
         assertThat(created.status()).as(created.text()).isEqualTo(200);
         String session = JSON.readTree(created.body()).get("ID").asText();
         return JSON.readTree(put(agent, "/v1/kv/lock?acquire=" + session, "").body()).asBoolean();
@@ -535,11 +535,11 @@ final class ClusterIdentityIT {
         assertThat(result.exit()).as(result.all()).isZero();
     }
 
-    private static Answer get(Node agent, String path) throws IOException, InterruptedException {
+    private static Response get(Node agent, String path) throws IOException, InterruptedException {
         return agent.client().get(path, REQUEST_TIMEOUT);
     }
 
-    private static Answer put(Node agent, String path, String body)
+    private static Response put(Node agent, String path, String body)
             throws IOException, InterruptedException {
         return agent.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
     }

@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
@@ -54,7 +54,7 @@ final class DatacenterFaultsIT {
                 long began = System.nanoTime();
                 String failure;
                 try {
-                    Answer answer = send(from, method, path);
+                    Response answer = send(from, method, path);
                     failure = answer.status() == 200 ? "" : answer.text();
                     Thread.sleep(PACE);
                 } catch (IOException e) {
@@ -90,12 +90,12 @@ final class DatacenterFaultsIT {
         }
     }
 
-    private static Answer send(Node from, String method, String path)
+    private static Response send(Node from, String method, String path)
             throws IOException, InterruptedException {
         return send(from, method, path, "x");
     }
 
-    private static Answer send(Node from, String method, String path, String body)
+    private static Response send(Node from, String method, String path, String body)
             throws IOException, InterruptedException {
         return from.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
     }
@@ -224,7 +224,7 @@ final class DatacenterFaultsIT {
     private static void theLineIsCut(Cluster cluster, Node client, Node server, List<Node> there)
             throws Exception {
         String stale = FAR + "&raw&stale";
-        Answer known = send(client, "GET", stale);
+        Response known = send(client, "GET", stale);
         assertThat(known.text()).isEqualTo("x");
         String next = FAR + "&wait=5m&index=" + known.header("X-Consul-Index").orElseThrow();
         var blocked = new FutureTask<>(() -> send(client, "GET", next).status());
@@ -238,7 +238,7 @@ final class DatacenterFaultsIT {
                 () -> send(client, "GET", FAR).text().contains("Remote DC has no server"));
         within("a blocked read fails", 12_000, () -> blocked.get() == 500);
         within("the last answer says that it is old", 5_000, () -> !isCurrent(client, stale));
-        Answer last = send(client, "GET", stale);
+        Response last = send(client, "GET", stale);
         assertThat(last.text()).isEqualTo("x");
         assertThat(last.header("X-Consul-Lastcontact").orElseThrow()).isNotEqualTo("0");
         assertThat(send(client, "PUT", "/v1/kv/own").text()).isEqualTo("true");

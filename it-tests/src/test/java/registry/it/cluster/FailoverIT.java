@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Node;
 
@@ -44,13 +44,13 @@ final class FailoverIT {
             thread.start();
         }
 
-        abstract Answer call() throws IOException, InterruptedException;
+        abstract Response call() throws IOException, InterruptedException;
 
         private void loop() {
             while (!ended) {
                 long began = System.nanoTime();
                 try {
-                    Answer answer = call();
+                    Response answer = call();
                     if (answer.isOk()) {
                         answered.incrementAndGet();
                     } else {
@@ -90,9 +90,9 @@ final class FailoverIT {
         }
 
         @Override
-        Answer call() throws IOException, InterruptedException {
+        Response call() throws IOException, InterruptedException {
             byte[] next = Long.toString(value + 1).getBytes(UTF_8);
-            Answer set = node.client().put(path + "?cas=" + index, next, PATIENCE);
+            Response set = node.client().put(path + "?cas=" + index, next, PATIENCE);
             if (!set.isOk()) {
                 return set;
             }
@@ -100,7 +100,7 @@ final class FailoverIT {
                 troubles.add("a compare-and-set of our own key said " + set.text());
             }
             value++;
-            Answer now = node.client().get(path, PATIENCE);
+            Response now = node.client().get(path, PATIENCE);
             if (now.isOk()) {
                 index = now.index().orElseThrow();
             }
@@ -120,8 +120,8 @@ final class FailoverIT {
         }
 
         @Override
-        Answer call() throws IOException, InterruptedException {
-            Answer moved = node.client().get(path + index, PATIENCE);
+        Response call() throws IOException, InterruptedException {
+            Response moved = node.client().get(path + index, PATIENCE);
             if (moved.isOk()) {
                 long now = moved.index().orElseThrow();
                 if (now < index) {
@@ -257,7 +257,7 @@ final class FailoverIT {
 
     private static JsonNode getJson(Node node, String path)
             throws IOException, InterruptedException {
-        Answer response = node.client().get(path, PATIENCE);
+        Response response = node.client().get(path, PATIENCE);
         assertThat(response.isOk()).as(response.text()).isTrue();
         return Json.tree(response.body());
     }

@@ -43,7 +43,7 @@ final class FullHeapIT {
             Set<String> taken = new TreeSet<>();
             String refusal = "";
             for (int i = 0; !refusal.contains("no room"); i++) {
-                RegistryClient.Answer answer = client.put("/v1/kv/fill/" + i, value, SOON);
+                RegistryClient.Response answer = client.put("/v1/kv/fill/" + i, value, SOON);
                 if (answer.isOk()) {
                     taken.add("fill/" + i);
                 } else {

@@ -205,7 +205,7 @@ final class LongRunIT {
 
     /** A call of a number, each time with the next one. */
     private interface Call {
-        RegistryClient.Answer make(int number) throws IOException, InterruptedException;
+        RegistryClient.Response make(int number) throws IOException, InterruptedException;
     }
 
     private void every(long millis, String what, Call call) {
@@ -230,7 +230,7 @@ final class LongRunIT {
                 TimeUnit.MILLISECONDS);
     }
 
-    private static RegistryClient.Answer put(Node node, String path, String body) {
+    private static RegistryClient.Response put(Node node, String path, String body) {
         try {
             return node.client().put(path, body.getBytes(UTF_8), ASK);
         } catch (IOException e) {

@@ -13,7 +13,7 @@ import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
@@ -36,13 +36,13 @@ final class ReconciliationIT {
     }
 
     private static JsonNode json(Node node, String path) throws Exception {
-        Answer answer = node.client().get(path, PATIENCE);
+        Response answer = node.client().get(path, PATIENCE);
         assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
         return JSON.readTree(answer.body());
     }
 
     private static void put(Node node, String path, String body) throws Exception {
-        Answer answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
+        Response answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
         assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
     }
 

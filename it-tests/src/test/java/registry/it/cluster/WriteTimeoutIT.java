@@ -35,7 +35,7 @@ final class WriteTimeoutIT {
             cluster.node("s3").agent().spawn();
             await().atMost(TIMEOUT).until(() -> isChangingMembers(leader));
 
-            RegistryClient.Answer response = client.put("/v1/kv/stalled", VALUE, TIMEOUT);
+            RegistryClient.Response response = client.put("/v1/kv/stalled", VALUE, TIMEOUT);
             assertThat(response.isOk()).isFalse();
             assertThat(response.text()).contains("timed out after 30s waiting for the Raft log");
 

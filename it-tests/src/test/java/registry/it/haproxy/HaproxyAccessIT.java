@@ -67,7 +67,7 @@ final class HaproxyAccessIT {
 
     private static void call(AgentProcess agent, String path, Map<String, ?> body)
             throws IOException, InterruptedException {
-        RegistryClient.Answer answer =
+        RegistryClient.Response answer =
                 agent.client().put(path, Json.write(body), Duration.ofSeconds(10));
         assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     }

@@ -406,13 +406,13 @@ final class Site implements AutoCloseable {
     }
 
     void put(AgentProcess agent, String path, String body) {
-        RegistryClient.Answer answer = tryPut(agent, path, body);
+        RegistryClient.Response answer = tryPut(agent, path, body);
         if (!answer.isOk()) {
             throw new IllegalStateException(path + ": " + answer.status() + " " + answer.text());
         }
     }
 
-    static RegistryClient.Answer tryPut(AgentProcess agent, String path, String body) {
+    static RegistryClient.Response tryPut(AgentProcess agent, String path, String body) {
         try {
             return agent.client().put(path, body.getBytes(UTF_8), ASK);
         } catch (IOException e) {

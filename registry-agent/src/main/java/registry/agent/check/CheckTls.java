@@ -44,7 +44,7 @@ public final class CheckTls {
             Socket plain, String host, Options options, Duration timeout, String... protocols)
             throws IOException {
         String name = options.serverName.isEmpty() ? host : options.serverName;
-        SSLSocket socket = options.tls.over(plain, name);
+        SSLSocket socket = options.tls.wrap(plain, name);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setApplicationProtocols(protocols);
         if (!IpAddresses.isIp(name)) {

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.net.PercentEncoding;
 import registry.common.tls.ClientTls;
 import registry.common.util.ByteArrays;
@@ -51,7 +51,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
                             "Cmd",
                             context.definition().args());
             byte[] body = Json.write(execConfig);
-            Answer created = docker.send("POST", container + "/exec", body, context.timeout());
+            Response created = docker.send("POST", container + "/exec", body, context.timeout());
             String exec = "/exec/" + parseResponse(created).path("Id").asText();
             byte[] start = Json.write(Map.of("Detach", false, "Tty", false));
             docker.send(
@@ -67,7 +67,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         }
     }
 
-    private static JsonNode parseResponse(Answer response) throws IOException {
+    private static JsonNode parseResponse(Response response) throws IOException {
         if (!response.isOk()) {
             throw new IOException(response.status() + " " + response.text().strip());
         }

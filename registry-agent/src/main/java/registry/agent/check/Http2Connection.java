@@ -146,7 +146,11 @@ final class Http2Connection implements AutoCloseable {
         headers.forEach(
                 field -> encoder.encode(block, new HttpField(field.getKey(), field.getValue())));
         sendWithPreface(
-                new Frame(HEADERS, END_HEADERS, REQUEST_STREAM, ByteArrays.rest(block.flip())),
+                new Frame(
+                        HEADERS,
+                        END_HEADERS,
+                        REQUEST_STREAM,
+                        ByteArrays.readRemaining(block.flip())),
                 new Frame(DATA, END_STREAM, REQUEST_STREAM, body));
         return readResponse();
     }

@@ -198,7 +198,7 @@ public record HttpCheckClient(
         var output = new OutputTail(maxBytes);
         if (!method.equals("HEAD") && code != 204 && code != 304) {
             boolean gzip =
-                    requestsGzip() && response.field("Content-Encoding").equalsIgnoreCase("gzip");
+                    requestsGzip() && response.header("Content-Encoding").equalsIgnoreCase("gzip");
             try (InputStream content =
                     gzip ? new GZIPInputStream(response.body()) : response.body()) {
                 byte[] buffer = new byte[2048];
@@ -211,7 +211,7 @@ public record HttpCheckClient(
                 // Only the status determines the result. The body may be an endless stream.
             }
         }
-        return new Response(code, response.status(), response.field("Location"), output.text());
+        return new Response(code, response.status(), response.header("Location"), output.text());
     }
 
     /**

@@ -175,7 +175,7 @@ public final class DnsServer implements AutoCloseable {
             try {
                 Socket socket = serverSocket.accept();
                 openSockets.add(socket);
-                connections.take(socket.getInetAddress(), socket);
+                connections.tryAcquire(socket.getInetAddress(), socket);
                 virtualThreads.execute(() -> serveConnection(socket));
             } catch (IOException e) {
                 if (!closed) {
@@ -215,7 +215,7 @@ public final class DnsServer implements AutoCloseable {
             log.error("failed to answer DNS query", e);
         } finally {
             openSockets.remove(socket);
-            connections.leave(socket.getInetAddress(), socket);
+            connections.release(socket.getInetAddress(), socket);
         }
     }
 

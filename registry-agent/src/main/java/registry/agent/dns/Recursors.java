@@ -102,7 +102,7 @@ final class Recursors {
                 existing == null ? ownResult : existing.copy();
         answer.completeOnTimeout(
                 null, timeout.toMillis() * addresses.size() + 100, TimeUnit.MILLISECONDS);
-        limit.take(client, answer);
+        limit.tryAcquire(client, answer);
         try {
             if (existing == null) {
                 ownResult.complete(queryInOrder(query, tcp, ownResult));
@@ -111,7 +111,7 @@ final class Recursors {
         } finally {
             pending.remove(question, ownResult);
             ownResult.complete(null);
-            limit.leave(client, answer);
+            limit.release(client, answer);
         }
     }
 

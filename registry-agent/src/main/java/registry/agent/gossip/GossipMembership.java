@@ -636,7 +636,7 @@ public final class GossipMembership implements Membership {
     public void forceLeave(String node, boolean prune) {
         opened.join();
         if (table.find(node).filter(member -> !member.isPruned()).isEmpty()) {
-            throw ApiException.refused("agent: No node found with name '" + node + "'");
+            throw ApiException.rejected("agent: No node found with name '" + node + "'");
         }
         protocol.accept(new ProtocolEvent.ForceLeave(node, prune));
     }

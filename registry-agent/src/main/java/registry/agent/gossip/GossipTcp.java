@@ -194,7 +194,7 @@ final class GossipTcp extends TCP {
                 });
         try (var _ =
                 length > QUOTA_THRESHOLD_BYTES
-                        ? ClientQuota.GOSSIP_MESSAGES.take(stream, length)
+                        ? ClientQuota.GOSSIP_MESSAGES.acquire(stream, length)
                         : null) {
             byte[] message = stream.readNBytes(length);
             if (message.length < length) {

@@ -42,7 +42,7 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /** Returns the error for a join in which every address failed. */
     static ApiException failure(List<String> errors) {
         String count = errors.size() == 1 ? "1 error" : errors.size() + " errors";
-        return ApiException.refused(
+        return ApiException.rejected(
                 "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
     }
 

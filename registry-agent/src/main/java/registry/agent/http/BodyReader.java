@@ -186,7 +186,7 @@ final class BodyReader {
 
     private static void acquirePermit(Request request, Object client, long bytes) {
         try {
-            ClientQuota.Permit permit = ClientQuota.HTTP_BODIES.take(client, bytes);
+            ClientQuota.Permit permit = ClientQuota.HTTP_BODIES.acquire(client, bytes);
             request.setAttribute(PERMIT_ATTRIBUTE, permit);
             Request.addCompletionListener(request, failure -> permit.close());
         } catch (InterruptedException e) {
@@ -212,7 +212,7 @@ final class BodyReader {
     }
 
     private int limit(Route route) {
-        return limits.requests().maxBodyBytes(route.traits());
+        return limits.requests().maxBodyBytes(route.flags());
     }
 
     /**
@@ -221,6 +221,6 @@ final class BodyReader {
      * @param length the declared length, or the bytes read so far of a chunked body
      */
     private ApiException tooLarge(Route route, long length) {
-        return limits.requests().bodyTooLarge(route.traits(), length);
+        return limits.requests().bodyTooLarge(route.flags(), length);
     }
 }

@@ -55,14 +55,14 @@ final class Dispatcher {
      * otherwise null. Does not block.
      */
     @Nullable ApiResponse tryDispatch(Routed routed) {
-        return invoke(routed, routed.route().handler()::now);
+        return invoke(routed, routed.route().handler()::tryHandle);
     }
 
     /**
      * Calls the route's handler, which may block. Any exception is converted to an error response.
      */
     ApiResponse dispatch(Routed routed) {
-        return Objects.requireNonNull(invoke(routed, routed.route().handler()::answer));
+        return Objects.requireNonNull(invoke(routed, routed.route().handler()::handle));
     }
 
     /** The blocking or the non-blocking method of a route handler. */
@@ -123,7 +123,7 @@ final class Dispatcher {
 
     /** Resolves the token and checks permissions before a large body is read. */
     void authorizeEarly(Routed routed) {
-        if (routed.request().known() != null) {
+        if (routed.request().aclCache() != null) {
             tokens.load(routed.request().token());
         }
         authorize(routed);
@@ -137,11 +137,11 @@ final class Dispatcher {
         ApiRequest request = routed.request();
         Route route = routed.route();
         boolean isRemote = isForRemoteDatacenter(request);
-        if (request.known() != null
-                && route.need().isLocal()
+        if (request.aclCache() != null
+                && route.permission().isLocal()
                 && !(route.is(RouteFlag.FORWARDED) && isRemote)) {
             tokens.load(request.token());
-            route.need().check(request, config.node().name());
+            route.permission().check(request, config.node().name());
         }
         if (route.is(RouteFlag.DATACENTER) && isRemote) {
             throw ApiException.noPathToDatacenter();

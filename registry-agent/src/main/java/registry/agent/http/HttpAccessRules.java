@@ -63,7 +63,7 @@ final class HttpAccessRules {
         String host = hostOf(headers);
         boolean allowed =
                 hosts.isAllowed(host)
-                        || !BrowserDetector.sent(headers)
+                        || !BrowserDetector.isBrowser(headers)
                                 && (client == null
                                         || !client.isLoopbackAddress()
                                         || AllowedHosts.isPrivate(host));

@@ -61,7 +61,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         }
         InetAddress network = ClientKey.of(client);
         addressByConnection.put(connection, network);
-        open.take(network, connection);
+        open.tryAcquire(network, connection);
         if (counts.merge(network, 1, Integer::sum) > limit && limit > 0) {
             rejected.add(connection);
             connection.getEndPoint().setIdleTimeout(REJECTED_IDLE_TIMEOUT_MILLIS);
@@ -72,7 +72,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     public void onClosed(Connection connection) {
         InetAddress client = addressByConnection.remove(connection);
         if (client != null) {
-            open.leave(client, connection);
+            open.release(client, connection);
             rejected.remove(connection);
             release(client);
         }
@@ -89,7 +89,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         if (client == null) {
             return null;
         }
-        open.use(client, connection);
+        open.touch(client, connection);
         boolean tooMany =
                 metaData.getHttpVersion() == HttpVersion.HTTP_2
                         ? addRequest(request, client)

@@ -108,7 +108,7 @@ final class RequestRouter {
         }
         // A DNS rebinding attacker does not know a token, so a valid token exempts the request.
         var rejected = new Immediate(ApiResponse.text(403, hostError));
-        String secret = tokens.isOn() ? sentToken(info) : "";
+        String secret = tokens.isEnabled() ? sentToken(info) : "";
         return secret.isEmpty()
                 ? rejected
                 : new RouteMatch.Deferred(() -> {
@@ -127,7 +127,7 @@ final class RequestRouter {
     private static String sentToken(RequestInfo info) {
         try {
             QueryString query = QueryString.parse(info.query);
-            return query == null ? "" : AclCache.sent(query, info.headers);
+            return query == null ? "" : AclCache.requestSecret(query, info.headers);
         } catch (ApiException tooManyParameters) {
             return "";
         }
@@ -194,7 +194,7 @@ final class RequestRouter {
                         info.headers,
                         info.client,
                         tokens.secret(query, info.headers),
-                        tokens.isOn() ? tokens : null,
+                        tokens.isEnabled() ? tokens : null,
                         pretty,
                         ApiRequest.NO_BODY,
                         InputStream.nullInputStream());

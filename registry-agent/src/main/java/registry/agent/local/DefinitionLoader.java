@@ -179,7 +179,7 @@ record DefinitionLoader(
             try {
                 validate(service, CheckIds.ofService(service), Source.FILE);
             } catch (ApiException e) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Failed to register service '" + service.id() + "': " + e.text());
             }
         }
@@ -189,7 +189,7 @@ record DefinitionLoader(
     void validate(ServiceDefinition service, List<CheckDefinition> checks, Source source) {
         DefinitionValidator.taggedAddressFault(service.taggedAddresses())
                 .ifPresent(error -> {
-                    throw ApiException.refused(error);
+                    throw ApiException.rejected(error);
                 });
         if (source == Source.API) {
             FieldLimits.check(ServiceMapper.nodeService(ServiceMapper.agentService(service, "")));
@@ -212,11 +212,11 @@ record DefinitionLoader(
             return;
         }
         if (source == Source.API) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true");
         }
         if (!config.enableLocalScripts()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true");
         }
     }
@@ -235,7 +235,7 @@ record DefinitionLoader(
         }
         for (CheckDefinition check : files.checks()) {
             if (!check.serviceId().isEmpty() && !known.contains(check.serviceId())) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Failed to register check '%s': ServiceID \"%s\" does not exist"
                                 .formatted(check.name(), check.serviceId()));
             }

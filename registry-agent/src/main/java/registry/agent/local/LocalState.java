@@ -307,7 +307,7 @@ public final class LocalState implements AutoCloseable {
     private static void requireFreeHeap() {
         HeapMonitor heap = HeapMonitor.ofProcess();
         if (heap.checkExceeds(heap.max() / 8 * 7)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "cannot register more services or checks: the agent's heap is nearly "
                             + "full; deregister some, or set %s",
                     HeapMonitor.setting(2 * heap.max()));
@@ -404,7 +404,7 @@ public final class LocalState implements AutoCloseable {
         awaitLoaded();
         List<LocalCheck> checks = ttlChecks(checkId);
         if (checks.isEmpty()) {
-            throw ApiException.refused("CheckID \"" + checkId + "\" does not have associated TTL");
+            throw ApiException.rejected("CheckID \"" + checkId + "\" does not have associated TTL");
         }
         boolean anyChanged = false;
         for (LocalCheck check : checks) {

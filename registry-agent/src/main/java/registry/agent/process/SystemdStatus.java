@@ -34,7 +34,7 @@ public final class SystemdStatus implements AutoCloseable {
 
     public SystemdStatus(SystemdNotifier systemd) {
         this.systemd = systemd;
-        if (systemd.isOn()) {
+        if (systemd.isEnabled()) {
             Thread.ofPlatform().daemon().name("systemd").start(this::report);
         }
     }

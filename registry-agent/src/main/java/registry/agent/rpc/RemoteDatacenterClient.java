@@ -26,7 +26,7 @@ import registry.rpc.transport.Transport;
 final class RemoteDatacenterClient extends RpcClient {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteDatacenterClient.class);
     private static final long UNREACHABLE_TIMEOUT_NANOS =
-            TimeUnit.MILLISECONDS.toNanos(HOLD_MILLIS);
+            TimeUnit.MILLISECONDS.toNanos(LEADER_WAIT_TIMEOUT_MILLIS);
 
     /**
      * The interval between status requests while idle. It is long in order to minimize WAN traffic.
@@ -69,7 +69,7 @@ final class RemoteDatacenterClient extends RpcClient {
                 datacenter);
         this.datacenter = datacenter;
         this.transport = transport;
-        start();
+        startHealthChecks();
     }
 
     boolean isResponsive(String address) {
@@ -124,12 +124,12 @@ final class RemoteDatacenterClient extends RpcClient {
      * link may be down.
      */
     @Override
-    protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
-        return updateResponsiveness() ? super.pick(stale, failed) : null;
+    protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
+        return updateResponsiveness() ? super.selectServer(stale, failed) : null;
     }
 
     @Override
-    protected ApiException noServer() {
+    protected ApiException noServerError() {
         return new ApiException(
                 isUnreachable() ? ApiException.Kind.UNREACHABLE : ApiException.Kind.NO_LEADER,
                 "Remote DC has no server currently reachable: "
@@ -156,7 +156,7 @@ final class RemoteDatacenterClient extends RpcClient {
      * call.
      */
     List<Member> members() {
-        checkSoon();
+        requestHealthCheck();
         var members = new ArrayList<Member>();
         for (Candidate server : servers()) {
             Member self = server.status.self();

@@ -157,7 +157,7 @@ public class RpcClient extends RetryingServerClient {
                 "");
         this.binding = binding;
         members.onChange(this::refreshServers);
-        start();
+        startHealthChecks();
     }
 
     /**
@@ -195,7 +195,7 @@ public class RpcClient extends RetryingServerClient {
      */
     private void onConnectionChange(PeerConnection connection) {
         candidates.values().forEach(server -> server.backoffMillis = 0);
-        checkSoon();
+        requestHealthCheck();
     }
 
     @Override
@@ -209,14 +209,17 @@ public class RpcClient extends RetryingServerClient {
         int next = probeCounter++ % Math.max(1, candidates.size());
         for (Candidate server : candidates.values()) {
             boolean isNext = next-- == 0 || (!idle && server.address.equals(current));
-            if (isNext || probeAll || !server.isResponsive() || server.remote.isAsked()) {
+            if (isNext
+                    || probeAll
+                    || !server.isResponsive()
+                    || server.remote.hasRetriableRequests()) {
                 probe(server);
             }
         }
         return idle
                 ? Math.clamp(
                         1_000L * agentCount.getAsInt() / IDLE_PROBES_PER_SECOND,
-                        QUIET_CHECK_MILLIS,
+                        IDLE_CHECK_INTERVAL_MILLIS,
                         MAX_IDLE_PROBE_INTERVAL_MILLIS)
                 : PROBE_INTERVAL_MILLIS;
     }
@@ -243,7 +246,7 @@ public class RpcClient extends RetryingServerClient {
                     server.remote.dialNow();
                 }
                 server.state = state;
-                checkSoon();
+                requestHealthCheck();
             }
         });
     }
@@ -270,7 +273,7 @@ public class RpcClient extends RetryingServerClient {
                 < TimeUnit.MILLISECONDS.toNanos(server.backoffMillis)) {
             return;
         }
-        server.remote.status(
+        server.remote.requestStatus(
                 (status, nanos) -> {
                     server.recordRoundTrip(nanos);
                     server.unresponsive = false;
@@ -279,7 +282,7 @@ public class RpcClient extends RetryingServerClient {
                     server.status = status;
                     abandonIfLagging(server);
                     if (leaderChanged) {
-                        checkSoon();
+                        requestHealthCheck();
                     }
                 },
                 () -> {
@@ -353,7 +356,7 @@ public class RpcClient extends RetryingServerClient {
     }
 
     @Override
-    protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+    protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
         Candidate leaderCandidate = stale ? null : candidates.get(leader());
         if (leaderCandidate != null && isUsable(leaderCandidate, failed)) {
             return leaderCandidate.remote;
@@ -392,7 +395,7 @@ public class RpcClient extends RetryingServerClient {
     }
 
     @Override
-    protected ApiException noServer() {
+    protected ApiException noServerError() {
         if (candidates.isEmpty()) {
             return new ApiException(ApiException.Kind.NO_LEADER, "No known Consul servers");
         }
@@ -408,17 +411,17 @@ public class RpcClient extends RetryingServerClient {
     /** Returns the most specific known reason why no server responds. */
     protected String unreachableReason() {
         return clusterProblem()
-                .or(() -> transport.refusal(candidates.keySet()))
+                .or(() -> transport.rejectionReason(candidates.keySet()))
                 .orElseGet(() -> "no response from " + String.join(", ", candidates.keySet()));
     }
 
     @Override
-    protected boolean knowsServers() {
+    protected boolean expectsServers() {
         return !candidates.isEmpty() || joining.getAsBoolean();
     }
 
     @Override
-    protected int patienceMillis() {
+    protected int maxServerLeaderWaitMillis() {
         return SERVER_LEADER_WAIT_MILLIS;
     }
 }

@@ -94,7 +94,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 datacenter.isEmpty()
                         ? ""
                         : "server.%s.%s".formatted(datacenter, config.dns().domain());
-        return new Transport(() -> "", tls == null ? null : tls.to(name), keys);
+        return new Transport(() -> "", tls == null ? null : tls.forServerName(name), keys);
     }
 
     /**
@@ -214,7 +214,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
             // Throw a non-retriable error, because only a new lookup can find a datacenter that is
             // discovered later.
-            ApiException missing = missing();
+            ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()
                     : new ApiException(ApiException.Kind.UNREACHABLE, missing.text());
@@ -228,7 +228,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * assumed to belong to known datacenters, unless none is known.
      */
     @Override
-    public @Nullable ApiException missing() {
+    public @Nullable ApiException discoveryError() {
         boolean isStarting = System.nanoTime() - startNanos < DISCOVERY_TIMEOUT_NANOS;
         boolean isComplete =
                 !datacenterByAddress.isEmpty()
@@ -243,7 +243,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     /** Returns the reason if the handshake with a listed server was rejected by either side. */
     public Optional<String> rejectionReason() {
-        return transport.refusal(discoveryDialers.keySet());
+        return transport.rejectionReason(discoveryDialers.keySet());
     }
 
     @Override

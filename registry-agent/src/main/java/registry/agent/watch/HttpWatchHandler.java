@@ -34,7 +34,7 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         String method = config.path("method").asText("POST");
         String body = new String(Json.write(result), StandardCharsets.UTF_8);
         boolean skipVerify = config.path("tls_skip_verify").asBoolean(false);
-        var tls = new CheckTls.Options(skipVerify ? ClientTls.ANY_PEER : ClientTls.DEFAULT, "");
+        var tls = new CheckTls.Options(skipVerify ? ClientTls.INSECURE : ClientTls.DEFAULT, "");
         Duration timeout = GoDuration.parse(config.path("timeout").asText("10s"));
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         int status =

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
 import registry.common.client.RegistryClient;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 
 /**
  * A loop that repeats a blocking query and passes each changed result to a handler. Failed queries
@@ -83,7 +83,7 @@ public final class WatchLoop {
             JsonNode result;
             long previousIndex = index;
             try {
-                Answer response = agent.get(plan.targetSince(previousIndex), REQUEST_TIMEOUT);
+                Response response = agent.get(plan.targetSince(previousIndex), REQUEST_TIMEOUT);
                 result = plan.result(response);
                 index = indexOf(response);
                 failures = 0;
@@ -127,7 +127,7 @@ public final class WatchLoop {
      * Returns the index of a response. An index of 0 becomes 1, because a query with index 0 would
      * not block.
      */
-    private static long indexOf(Answer response) throws IOException {
+    private static long indexOf(Response response) throws IOException {
         if (response.index().isEmpty()) {
             throw new IOException("the response has no X-Consul-Index header");
         }

@@ -11,7 +11,7 @@ import java.util.function.UnaryOperator;
 import registry.agent.config.WatchDefinition;
 import registry.api.compat.WatchJsonDefaults;
 import registry.api.json.Json;
-import registry.common.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
@@ -26,9 +26,9 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
         ObjectNode parameters = definition.parameters();
         var query =
                 new UrlQuery()
-                        .addGiven("filter", text(parameters, "filter"))
+                        .addIfNotEmpty("filter", text(parameters, "filter"))
                         .addIf(parameters.path("stale").asBoolean(false), "stale", "")
-                        .addGiven("dc", text(parameters, "datacenter"));
+                        .addIfNotEmpty("dc", text(parameters, "datacenter"));
         String path =
                 switch (definition.type()) {
                     case "key" -> UrlQuery.path("/v1/kv/", text(parameters, "key"));
@@ -52,7 +52,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
                                             "/v1/health/state/",
                                             parameters.path("state").asText("any"));
                     case "event" -> {
-                        query.addGiven("name", text(parameters, "name"));
+                        query.addIfNotEmpty("name", text(parameters, "name"));
                         yield "/v1/event/list";
                     }
                     default ->
@@ -87,7 +87,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
      *
      * @throws IOException if the response is an error or is not valid JSON
      */
-    JsonNode result(Answer response) throws IOException {
+    JsonNode result(Response response) throws IOException {
         if (response.status() == 404 && type.startsWith("key")) {
             // The key does not exist, or no key has the prefix.
             return NullNode.getInstance();

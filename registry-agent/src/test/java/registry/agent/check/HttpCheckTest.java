@@ -39,7 +39,7 @@ class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static final CheckTls.Options VERIFY = new CheckTls.Options(ClientTls.DEFAULT, "");
     private static final CheckTls.Options SKIP_VERIFY =
-            new CheckTls.Options(ClientTls.ANY_PEER, "");
+            new CheckTls.Options(ClientTls.INSECURE, "");
     private static final Check.Context CONTEXT =
             Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
 

@@ -107,7 +107,7 @@ class TcpCheckTest {
             assertThat(
                             check.run(
                                     Checks.context(
-                                            new CheckTls.Options(ClientTls.ANY_PEER, "db"),
+                                            new CheckTls.Options(ClientTls.INSECURE, "db"),
                                             Duration.ofSeconds(10),
                                             4096)))
                     .isEqualTo(CheckResult.passing("TCP+TLS connect " + address + ": Success"));
@@ -138,7 +138,7 @@ class TcpCheckTest {
                         }
                     });
             Thread.startVirtualThread(hello);
-            var options = new CheckTls.Options(ClientTls.ANY_PEER, name);
+            var options = new CheckTls.Options(ClientTls.INSECURE, name);
 
             new TcpCheck("127.0.0.1:" + server.getLocalPort(), true)
                     .run(Checks.context(options, Duration.ofSeconds(30), 4096));
@@ -160,7 +160,7 @@ class TcpCheckTest {
                     }
                 }
             });
-            byte[] certificate = handshake(ClientTls.ANY_PEER, "any", server).getEncoded();
+            byte[] certificate = handshake(ClientTls.INSECURE, "any", server).getEncoded();
             Path pem =
                     Files.writeString(
                             dir.resolve("ca.pem"),
@@ -189,7 +189,7 @@ class TcpCheckTest {
     private static Certificate handshake(ClientTls tls, String name, ServerSocket server)
             throws IOException {
         try (var plain = new Socket(server.getInetAddress(), server.getLocalPort());
-                SSLSocket socket = tls.over(plain, name)) {
+                SSLSocket socket = tls.wrap(plain, name)) {
             socket.startHandshake();
             return socket.getSession().getPeerCertificates()[0];
         }

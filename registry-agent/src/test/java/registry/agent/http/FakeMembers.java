@@ -66,7 +66,7 @@ final class FakeMembers implements Membership {
 
     @Override
     public int join(List<String> addresses) {
-        throw ApiException.refused(
+        throw ApiException.rejected(
                 "1 error occurred:\n\t* Failed to join " + addresses.getFirst() + "\n\n");
     }
 
@@ -75,7 +75,7 @@ final class FakeMembers implements Membership {
 
     @Override
     public void forceLeave(String node, boolean prune) {
-        throw ApiException.refused("agent: No node found with name '" + node + "'");
+        throw ApiException.rejected("agent: No node found with name '" + node + "'");
     }
 
     @Override

@@ -103,14 +103,14 @@ class HttpsTest {
         return RegistryClient.shortLived(URI.create(agent), Map.of(), tls);
     }
 
-    private static RegistryClient.Answer get(RegistryClient client)
+    private static RegistryClient.Response get(RegistryClient client)
             throws IOException, InterruptedException {
         return client.get("/v1/status/leader", Duration.ofSeconds(30));
     }
 
     private Wire wire(ClientTls tls) throws IOException {
         var plain = new Socket(InetAddress.getLoopbackAddress(), api.http.securePort());
-        return new Wire(tls.over(plain, "localhost"));
+        return new Wire(tls.wrap(plain, "localhost"));
     }
 
     @Test
@@ -179,7 +179,7 @@ class HttpsTest {
         start("server", "");
         for (String offered : new String[] {"h2", "http/1.1", "http/1.0", ""}) {
             var plain = new Socket(InetAddress.getLoopbackAddress(), api.http.securePort());
-            try (SSLSocket socket = tls("ca", "", "").over(plain, "localhost")) {
+            try (SSLSocket socket = tls("ca", "", "").wrap(plain, "localhost")) {
                 SSLParameters parameters = socket.getSSLParameters();
                 parameters.setApplicationProtocols(
                         offered.isEmpty() ? new String[0] : new String[] {offered, "http/1.1"});

@@ -55,7 +55,7 @@ class ImmediateRoutesTest {
             for (Route route : api.http.routes().all()) {
                 if (route.is(RouteFlag.READ)) {
                     // A local permission check could block on an RPC to resolve the token.
-                    assertThat(route.need()).isSameAs(RequiredPermission.SERVERS);
+                    assertThat(route.permission()).isSameAs(RequiredPermission.SERVERS);
                     ApiRequest request = requestFor(route);
                     if (isInMemory(route, request)) {
                         requests.put(route, request);
@@ -68,7 +68,7 @@ class ImmediateRoutesTest {
             BLOCKING_EVENTS.forEach(event -> recording.enable(event).withThreshold(Duration.ZERO));
             recording.start();
             for (Route route : requests.keySet()) {
-                assertThat(route.handler().now(requests.get(route))).isNotNull();
+                assertThat(route.handler().tryHandle(requests.get(route))).isNotNull();
             }
             // Park once to prove that blocking is recorded.
             LockSupport.parkNanos(1);
@@ -80,8 +80,8 @@ class ImmediateRoutesTest {
     private static boolean isInMemory(Route route, ApiRequest request) throws Exception {
         try {
             // Call the blocking handler first, so that the response is known to be small.
-            route.handler().answer(request);
-            return route.handler().now(request) != null;
+            route.handler().handle(request);
+            return route.handler().tryHandle(request) != null;
         } catch (ApiException e) {
             return false;
         }

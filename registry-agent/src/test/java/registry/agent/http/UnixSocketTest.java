@@ -72,7 +72,7 @@ class UnixSocketTest {
         byte[] value = "v".repeat(100_000).getBytes(UTF_8);
         assertThat(client().put("/v1/kv/a", value, TIMEOUT).text()).isEqualTo("true");
         assertThat(api.servers.values.get("a")).hasSize(value.length);
-        RegistryClient.Answer missing = client().get("/v1/kv/none", TIMEOUT);
+        RegistryClient.Response missing = client().get("/v1/kv/none", TIMEOUT);
         assertThat(missing.status()).isEqualTo(404);
         assertThat(missing.index()).isPresent();
         assertThat(client().put("/v1/connect/x", new byte[0], TIMEOUT).status()).isEqualTo(500);
@@ -105,7 +105,7 @@ class UnixSocketTest {
             channel.close();
         }
         await().atMost(30, SECONDS).until(() -> api.servers.blocked.isEmpty());
-        var responses = new ArrayList<RegistryClient.Answer>();
+        var responses = new ArrayList<RegistryClient.Response>();
         Thread requester =
                 Thread.ofVirtual()
                         .start(() -> {

@@ -57,7 +57,7 @@ public final class FakeServers implements ServerClient {
 
     private void register(CatalogRegistration r) {
         if (r.service() != null && r.service().id().equals(rejectedServiceId)) {
-            throw ApiException.refused("Invalid service address");
+            throw ApiException.rejected("Invalid service address");
         }
         if (failingPrefix != null
                 && r.service() != null
@@ -87,7 +87,7 @@ public final class FakeServers implements ServerClient {
         }
         for (HealthCheck check : r.checks()) {
             if (!check.serviceId().isEmpty() && !row.services.containsKey(check.serviceId())) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "failed inserting check: Missing service registration on node \""
                                 + r.node()
                                 + "\"");

@@ -53,15 +53,15 @@ class AgentCacheTest {
 
         site.setUnreachable(true);
         site.set("[c]");
-        await().until(() -> !read(WEB).known().leader());
-        assertThat(read(WEB).known().filtered()).isTrue();
+        await().until(() -> !read(WEB).queryMeta().leader());
+        assertThat(read(WEB).queryMeta().filtered()).isTrue();
         assertThat(text()).isEqualTo("[b]");
         await().until(() -> read(WEB).lastContactMillis() > 0);
         assertThatThrownBy(() -> read(WEB.withToken("other"))).hasMessage("away");
 
         site.setUnreachable(false);
         await().until(() -> text().equals("[c]"));
-        assertThat(read(WEB).known().leader()).isTrue();
+        assertThat(read(WEB).queryMeta().leader()).isTrue();
     }
 
     @Test

@@ -269,7 +269,7 @@ class WanDirectoryTest {
                 .hasMessageContaining("have not responded yet");
 
         new Site("dc2", offline.at.getPort(), Datacenters.NONE, false);
-        await().until(() -> datacenters.missing() == null);
+        await().until(() -> datacenters.discoveryError() == null);
         assertThat(new FailoverServerClient(client).in("any").call(web).found()).isTrue();
     }
 

@@ -15,7 +15,7 @@ import registry.common.tls.ClientTls;
  * @param uri {@code http://host:port}, {@code https://host:port} or {@code unix:///path}
  */
 record AgentAddress(URI uri, ClientTls tls) {
-    private static final int CONNECT_MILLIS = 5_000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
 
     private boolean isSecure() {
         return "https".equals(uri.getScheme());
@@ -52,8 +52,8 @@ record AgentAddress(URI uri, ClientTls tls) {
         var socket = new Socket(Proxy.NO_PROXY);
         try {
             socket.setTcpNoDelay(true);
-            socket.connect(new InetSocketAddress(url.host(), url.port()), CONNECT_MILLIS);
-            return isSecure() ? tls.over(socket, url.host()) : socket;
+            socket.connect(new InetSocketAddress(url.host(), url.port()), CONNECT_TIMEOUT_MILLIS);
+            return isSecure() ? tls.wrap(socket, url.host()) : socket;
         } catch (IOException e) {
             socket.close();
             throw e;
@@ -61,7 +61,7 @@ record AgentAddress(URI uri, ClientTls tls) {
     }
 
     /** Adds the likely cause and a remedy to a failure that TLS may have caused. */
-    IOException explained(IOException failure) {
-        return isSecure() ? tls.explained(failure, uri) : failure;
+    IOException explain(IOException failure) {
+        return isSecure() ? tls.explain(failure, uri) : failure;
     }
 }

@@ -19,13 +19,15 @@ public final class BrowserDetector {
      *
      * @param headers returns the value of a header, or null if the header is missing
      */
-    public static boolean sent(UnaryOperator<@Nullable String> headers) {
-        String agent = headers.apply("User-Agent");
+    public static boolean isBrowser(UnaryOperator<@Nullable String> headers) {
+        String userAgent = headers.apply("User-Agent");
         return headers.apply("Origin") != null
                 || headers.apply("Sec-Fetch-Site") != null
                 || headers.apply("Accept-Language") != null
                         && headers.apply("Sec-Fetch-Mode") == null
-                || agent != null && agent.startsWith("Mozilla/") && !isPowerShell(agent);
+                || userAgent != null
+                        && userAgent.startsWith("Mozilla/")
+                        && !isPowerShell(userAgent);
     }
 
     /** PowerShell's user agent starts like a browser's, but it sends none of the other headers. */

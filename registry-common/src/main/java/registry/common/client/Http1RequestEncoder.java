@@ -43,8 +43,8 @@ public final class Http1RequestEncoder {
         return this;
     }
 
-    public Http1RequestEncoder addAll(Map<String, List<String>> header) throws ProtocolException {
-        for (Map.Entry<String, List<String>> field : header.entrySet()) {
+    public Http1RequestEncoder addAll(Map<String, List<String>> headers) throws ProtocolException {
+        for (Map.Entry<String, List<String>> field : headers.entrySet()) {
             for (String value : field.getValue()) {
                 add(field.getKey(), value);
             }
@@ -56,10 +56,10 @@ public final class Http1RequestEncoder {
         return (text + "\r\n").getBytes(StandardCharsets.UTF_8);
     }
 
-    private static void require(Pattern allowed, String text, String fault)
+    private static void require(Pattern allowed, String text, String message)
             throws ProtocolException {
         if (!allowed.matcher(text).matches()) {
-            throw new ProtocolException("net/http: " + fault);
+            throw new ProtocolException("net/http: " + message);
         }
     }
 

@@ -19,21 +19,21 @@ public final class Http1Response {
 
     private final InputStream in;
     private final String status;
-    private final Map<String, List<String>> fields = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    private final Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 
     private Http1Response(InputStream in) throws IOException {
         this.in = in;
-        String first = line(in);
-        int blank = first.indexOf(' ');
-        if (!first.startsWith("HTTP/") || blank < 0) {
+        String first = readLine(in);
+        int space = first.indexOf(' ');
+        if (!first.startsWith("HTTP/") || space < 0) {
             throw new IOException("malformed HTTP response \"" + first + "\"");
         }
-        status = first.substring(blank + 1).strip();
+        status = first.substring(space + 1).strip();
         if (!status.matches("[0-9]{3}.*")) {
             throw new IOException("malformed HTTP status code \"" + status + "\"");
         }
         int total = 0;
-        for (String line = line(in); !line.isEmpty(); line = line(in)) {
+        for (String line = readLine(in); !line.isEmpty(); line = readLine(in)) {
             total += line.length();
             if (total > MAX_HEADER_BYTES) {
                 throw new IOException(
@@ -41,7 +41,7 @@ public final class Http1Response {
             }
             int colon = line.indexOf(':');
             if (colon > 0) {
-                fields.computeIfAbsent(line.substring(0, colon).strip(), name -> new ArrayList<>())
+                headers.computeIfAbsent(line.substring(0, colon).strip(), name -> new ArrayList<>())
                         .add(line.substring(colon + 1).strip());
             }
         }
@@ -68,13 +68,13 @@ public final class Http1Response {
     }
 
     /** Returns the headers in a map with case-insensitive keys. */
-    public Map<String, List<String>> fields() {
-        return fields;
+    public Map<String, List<String>> headers() {
+        return headers;
     }
 
     /** Returns the first value of a header, or an empty string if the header is missing. */
-    public String field(String name) {
-        return fields.getOrDefault(name, List.of("")).getFirst();
+    public String header(String name) {
+        return headers.getOrDefault(name, List.of("")).getFirst();
     }
 
     /**
@@ -86,23 +86,23 @@ public final class Http1Response {
     }
 
     private boolean isChunked() {
-        return field("Transfer-Encoding").toLowerCase(Locale.ROOT).endsWith("chunked");
+        return header("Transfer-Encoding").toLowerCase(Locale.ROOT).endsWith("chunked");
     }
 
     private long length() throws IOException {
         if (isChunked() || code() == 204 || code() == 304) {
             return 0;
         }
-        String length = field("Content-Length");
-        return length.isEmpty() ? UNTIL_CLOSED : number(length, 10);
+        String length = header("Content-Length");
+        return length.isEmpty() ? UNTIL_CLOSED : parseLength(length, 10);
     }
 
     /** Returns whether the connection can be reused after the body has been read. */
-    boolean keepsConnection() throws IOException {
-        return length() != UNTIL_CLOSED && !field("Connection").equalsIgnoreCase("close");
+    boolean isKeepAlive() throws IOException {
+        return length() != UNTIL_CLOSED && !header("Connection").equalsIgnoreCase("close");
     }
 
-    private static long number(String text, int radix) throws IOException {
+    private static long parseLength(String text, int radix) throws IOException {
         try {
             return Long.parseUnsignedLong(text, radix);
         } catch (NumberFormatException e) {
@@ -110,7 +110,7 @@ public final class Http1Response {
         }
     }
 
-    private static String line(InputStream in) throws IOException {
+    private static String readLine(InputStream in) throws IOException {
         var text = new StringBuilder(64);
         for (int b = in.read(); b != '\n'; b = in.read()) {
             if (b < 0) {
@@ -131,14 +131,14 @@ public final class Http1Response {
         private final boolean chunked;
 
         /** The bytes that remain in the body or in the current chunk. */
-        private long left;
+        private long remaining;
 
-        private boolean begun;
+        private boolean started;
         private boolean ended;
 
         Body(boolean chunked, long length) {
             this.chunked = chunked;
-            left = length;
+            remaining = length;
         }
 
         @Override
@@ -152,17 +152,17 @@ public final class Http1Response {
             if (length == 0) {
                 return 0;
             }
-            if (left == 0 && !nextChunk()) {
+            if (remaining == 0 && !nextChunk()) {
                 return -1;
             }
-            int count = in.read(bytes, offset, (int) Math.min(length, left));
-            if (left == UNTIL_CLOSED) {
+            int count = in.read(bytes, offset, (int) Math.min(length, remaining));
+            if (remaining == UNTIL_CLOSED) {
                 return count;
             }
             if (count < 0) {
                 throw new IOException("unexpected EOF");
             }
-            left -= count;
+            remaining -= count;
             return count;
         }
 
@@ -170,13 +170,13 @@ public final class Http1Response {
             if (!chunked || ended) {
                 return false;
             }
-            if (begun) {
-                line(in);
+            if (started) {
+                readLine(in);
             }
-            begun = true;
-            left = number(line(in).split(";", 2)[0].strip(), 16);
-            ended = left == 0;
-            while (ended && !line(in).isEmpty()) {
+            started = true;
+            remaining = parseLength(readLine(in).split(";", 2)[0].strip(), 16);
+            ended = remaining == 0;
+            while (ended && !readLine(in).isEmpty()) {
                 // Skip the trailers.
             }
             return !ended;

@@ -35,25 +35,25 @@ import registry.common.tls.ClientTls;
  */
 public final class RegistryClient implements AutoCloseable {
     /** How long an idle connection may be reused. */
-    private static final long KEPT_NANOS = Duration.ofSeconds(5).toNanos();
+    private static final long IDLE_TIMEOUT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
      * How long an idle connection may be reused for a write. The limit is short because a write is
      * not retried if the agent has closed the connection in the meantime.
      */
-    private static final long KEPT_FOR_WRITES_NANOS = Duration.ofMillis(100).toNanos();
+    private static final long WRITE_IDLE_TIMEOUT_NANOS = Duration.ofMillis(100).toNanos();
 
-    private static final int CHUNK = 16 << 10;
+    private static final int BUFFER_BYTES = 16 << 10;
 
-    private static final Duration PATIENCE = Duration.ofMinutes(5);
-    private static final Duration FOREVER = Duration.ofMillis(Integer.MAX_VALUE);
+    private static final Duration TRANSFER_READ_TIMEOUT = Duration.ofMinutes(5);
+    private static final Duration NO_TIMEOUT = Duration.ofMillis(Integer.MAX_VALUE);
 
     private final AgentAddress agent;
     private final Map<String, String> headers;
     private volatile boolean keepsConnections;
-    private final Deque<Idle> idle = new ConcurrentLinkedDeque<>();
+    private final Deque<IdleConnection> idle = new ConcurrentLinkedDeque<>();
 
-    private record Idle(Socket connection, long since) {}
+    private record IdleConnection(Socket connection, long since) {}
 
     private record Request(String method, String target, InputStream body, long length) {
         Request(String method, String target, byte[] body) {
@@ -66,8 +66,8 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /** An HTTP response. Header names are case-insensitive. */
-    public record Answer(int status, byte[] body, Map<String, List<String>> headers) {
-        public Answer {
+    public record Response(int status, byte[] body, Map<String, List<String>> headers) {
+        public Response {
             var byName = new TreeMap<String, List<String>>(String.CASE_INSENSITIVE_ORDER);
             byName.putAll(headers);
             headers = byName;
@@ -155,7 +155,7 @@ public final class RegistryClient implements AutoCloseable {
      *     plus one sixteenth for jitter.
      * @throws IOException if the agent is unreachable or the timeout expires
      */
-    public Answer send(String method, String pathAndQuery, byte[] body, Duration timeout)
+    public Response send(String method, String pathAndQuery, byte[] body, Duration timeout)
             throws IOException, InterruptedException {
         return send(method, pathAndQuery, body, timeout, null);
     }
@@ -167,20 +167,22 @@ public final class RegistryClient implements AutoCloseable {
      * @param sink receives the body if the status is 200. Any other body is returned in the
      *     response.
      */
-    public Answer send(
+    public Response send(
             String method,
             String pathAndQuery,
             byte[] body,
             Duration timeout,
-            @Nullable OutputStream to)
+            @Nullable OutputStream sink)
             throws IOException, InterruptedException {
         var request = new Request(method, pathAndQuery, body);
         long deadline = System.nanoTime() + timeout.toNanos();
         try {
-            Socket kept = lastKept(request.writes() ? KEPT_FOR_WRITES_NANOS : KEPT_NANOS);
-            if (kept != null) {
+            Socket pooled =
+                    takeIdleConnection(
+                            request.writes() ? WRITE_IDLE_TIMEOUT_NANOS : IDLE_TIMEOUT_NANOS);
+            if (pooled != null) {
                 try {
-                    return exchange(kept, request, to, timeout, deadline);
+                    return exchange(pooled, request, sink, timeout, deadline);
                 } catch (SocketTimeoutException e) {
                     throw e;
                 } catch (IOException e) {
@@ -191,22 +193,22 @@ public final class RegistryClient implements AutoCloseable {
                     }
                 }
             }
-            return exchange(agent.connect(), request, to, timeout, deadline);
+            return exchange(agent.connect(), request, sink, timeout, deadline);
         } catch (IOException e) {
             // Interrupting a virtual thread closes the socket on which it is blocked.
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            throw agent.explained(e);
+            throw agent.explain(e);
         }
     }
 
-    public Answer get(String pathAndQuery, Duration timeout)
+    public Response get(String pathAndQuery, Duration timeout)
             throws IOException, InterruptedException {
         return send("GET", pathAndQuery, new byte[0], timeout);
     }
 
-    public Answer put(String pathAndQuery, byte[] body, Duration timeout)
+    public Response put(String pathAndQuery, byte[] body, Duration timeout)
             throws IOException, InterruptedException {
         return send("PUT", pathAndQuery, body, timeout);
     }
@@ -217,20 +219,20 @@ public final class RegistryClient implements AutoCloseable {
      * @param sink receives the body if the status is 200. Any other body is returned in the
      *     response.
      */
-    public Answer download(String pathAndQuery, OutputStream to) throws IOException {
-        return transfer(new Request("GET", pathAndQuery, new byte[0]), to, PATIENCE);
+    public Response download(String pathAndQuery, OutputStream sink) throws IOException {
+        return transfer(new Request("GET", pathAndQuery, new byte[0]), sink, TRANSFER_READ_TIMEOUT);
     }
 
     /** Streams an endless response, such as the agent's log, without a read timeout. */
-    public Answer follow(String pathAndQuery, OutputStream to) throws IOException {
-        return transfer(new Request("GET", pathAndQuery, new byte[0]), to, FOREVER);
+    public Response follow(String pathAndQuery, OutputStream sink) throws IOException {
+        return transfer(new Request("GET", pathAndQuery, new byte[0]), sink, NO_TIMEOUT);
     }
 
     /** Sends a file as the body of a PUT request over a new connection. */
-    public Answer upload(String pathAndQuery, Path file) throws IOException {
+    public Response upload(String pathAndQuery, Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
             var request = new Request("PUT", pathAndQuery, in, Files.size(file));
-            return transfer(request, null, PATIENCE);
+            return transfer(request, null, TRANSFER_READ_TIMEOUT);
         }
     }
 
@@ -241,24 +243,30 @@ public final class RegistryClient implements AutoCloseable {
      *     response.
      * @param readTimeout the longest time to wait for more data
      */
-    private Answer transfer(Request request, @Nullable OutputStream to, Duration patience)
+    private Response transfer(Request request, @Nullable OutputStream sink, Duration readTimeout)
             throws IOException {
         try {
             return exchange(
-                    agent.connect(), request, to, patience, System.nanoTime() + Long.MAX_VALUE / 2);
+                    agent.connect(),
+                    request,
+                    sink,
+                    readTimeout,
+                    System.nanoTime() + Long.MAX_VALUE / 2);
         } catch (IOException e) {
-            throw agent.explained(e);
+            throw agent.explain(e);
         }
     }
 
-    private @Nullable Socket lastKept(long nanos) throws IOException {
+    private @Nullable Socket takeIdleConnection(long maxIdleNanos) throws IOException {
         // Close the expired connections from an earlier burst of requests, one per call.
-        Idle first = idle.peekFirst();
-        if (first != null && System.nanoTime() - first.since >= KEPT_NANOS && idle.remove(first)) {
+        IdleConnection first = idle.peekFirst();
+        if (first != null
+                && System.nanoTime() - first.since >= IDLE_TIMEOUT_NANOS
+                && idle.remove(first)) {
             first.connection.close();
         }
-        for (Idle last = idle.pollLast(); last != null; last = idle.pollLast()) {
-            if (System.nanoTime() - last.since < nanos) {
+        for (IdleConnection last = idle.pollLast(); last != null; last = idle.pollLast()) {
+            if (System.nanoTime() - last.since < maxIdleNanos) {
                 return last.connection;
             }
             last.connection.close();
@@ -266,35 +274,35 @@ public final class RegistryClient implements AutoCloseable {
         return null;
     }
 
-    private Answer exchange(
+    private Response exchange(
             Socket connection,
             Request request,
-            @Nullable OutputStream to,
-            Duration patience,
+            @Nullable OutputStream sink,
+            Duration readTimeout,
             long deadline)
             throws IOException {
-        boolean done = false;
+        boolean reusable = false;
         try {
-            connection.setSoTimeout(Math.clamp(patience.toMillis(), 1, Integer.MAX_VALUE));
+            connection.setSoTimeout(Math.clamp(readTimeout.toMillis(), 1, Integer.MAX_VALUE));
             write(request, connection.getOutputStream());
             Http1Response response =
                     Http1Response.read(new BufferedInputStream(connection.getInputStream()));
-            agent.tls().accepted();
+            agent.tls().markAccepted();
             var body = new ByteArrayOutputStream();
-            OutputStream out = to == null || response.code() != 200 ? body : to;
+            OutputStream out = sink == null || response.code() != 200 ? body : sink;
             InputStream in = response.body();
-            var chunk = new byte[CHUNK];
+            var chunk = new byte[BUFFER_BYTES];
             for (int count = in.read(chunk); count >= 0; count = in.read(chunk)) {
                 out.write(chunk, 0, count);
                 if (System.nanoTime() - deadline > 0) {
                     throw new SocketTimeoutException("timed out reading the response body");
                 }
             }
-            done = keepsConnections && response.keepsConnection();
-            return new Answer(response.code(), body.toByteArray(), response.fields());
+            reusable = keepsConnections && response.isKeepAlive();
+            return new Response(response.code(), body.toByteArray(), response.headers());
         } finally {
-            if (done) {
-                idle.addLast(new Idle(connection, System.nanoTime()));
+            if (reusable) {
+                idle.addLast(new IdleConnection(connection, System.nanoTime()));
             } else {
                 connection.close();
             }
@@ -302,22 +310,22 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private void write(Request request, OutputStream output) throws IOException {
-        var head = new Http1RequestEncoder(request.method, agent.target(request.target));
-        head.add("Host", agent.authority());
-        for (Map.Entry<String, String> line : headers.entrySet()) {
-            head.add(line.getKey(), line.getValue());
+        var encoder = new Http1RequestEncoder(request.method, agent.target(request.target));
+        encoder.add("Host", agent.authority());
+        for (Map.Entry<String, String> header : headers.entrySet()) {
+            encoder.add(header.getKey(), header.getValue());
         }
         if (!keepsConnections) {
-            head.add("Connection", "close");
+            encoder.add("Connection", "close");
         }
         if (request.writes()) {
             if (!headers.containsKey("Content-Type")) {
-                head.add("Content-Type", "application/octet-stream");
+                encoder.add("Content-Type", "application/octet-stream");
             }
-            head.add("Content-Length", Long.toString(request.length));
+            encoder.add("Content-Length", Long.toString(request.length));
         }
-        var out = new BufferedOutputStream(output, CHUNK);
-        out.write(head.toBytes());
+        var out = new BufferedOutputStream(output, BUFFER_BYTES);
+        out.write(encoder.toBytes());
         request.body.transferTo(out);
         out.flush();
     }
@@ -326,7 +334,7 @@ public final class RegistryClient implements AutoCloseable {
     @Override
     public void close() {
         keepsConnections = false;
-        for (Idle last = idle.poll(); last != null; last = idle.poll()) {
+        for (IdleConnection last = idle.poll(); last != null; last = idle.poll()) {
             try {
                 last.connection.close();
             } catch (IOException e) {

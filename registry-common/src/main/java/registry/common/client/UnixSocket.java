@@ -20,7 +20,7 @@ import java.util.Locale;
 public final class UnixSocket extends Socket {
     private final SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
     private final Selector selector = Selector.open();
-    private long limitMillis;
+    private long timeoutMillis;
 
     /**
      * Connects to the socket at {@code path}.
@@ -55,7 +55,7 @@ public final class UnixSocket extends Socket {
 
     @Override
     public void setSoTimeout(int millis) {
-        limitMillis = millis;
+        timeoutMillis = millis;
     }
 
     @Override
@@ -65,7 +65,7 @@ public final class UnixSocket extends Socket {
 
     private void await(int operation) throws IOException {
         channel.keyFor(selector).interestOps(operation);
-        if (selector.select(limitMillis) == 0) {
+        if (selector.select(timeoutMillis) == 0) {
             throw Thread.currentThread().isInterrupted()
                     ? new ClosedByInterruptException()
                     : new SocketTimeoutException("Read timed out");

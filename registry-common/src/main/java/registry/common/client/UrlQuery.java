@@ -19,7 +19,7 @@ public final class UrlQuery {
     }
 
     /** Adds a parameter unless its value is empty. */
-    public UrlQuery addGiven(String name, String value) {
+    public UrlQuery addIfNotEmpty(String name, String value) {
         return value.isEmpty() ? this : add(name, value);
     }
 
@@ -45,7 +45,7 @@ public final class UrlQuery {
     }
 
     /** Returns {@code prefix} followed by the percent-encoded {@code suffix}. */
-    public static String path(String head, String tail) {
-        return head + PercentEncoding.path(tail);
+    public static String path(String prefix, String suffix) {
+        return prefix + PercentEncoding.path(suffix);
     }
 }

@@ -27,7 +27,7 @@ public final class HclParser {
 
     private static final int END = -1;
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
-    private static final Pattern BLANKS =
+    private static final Pattern WHITESPACE =
             Pattern.compile("(?:[ \\t\\r\\n]++|(?:#|//)[^\\n]*+|/\\*(?s:.*?)\\*/)*+");
 
     /** An identifier or a number. */
@@ -39,12 +39,12 @@ public final class HclParser {
 
     private final String source;
     private final Matcher matcher;
-    private int at;
+    private int position;
     private int depth;
 
     private HclParser(String text) {
         source = text.startsWith("\ufeff") ? text.substring(1) : text;
-        matcher = BLANKS.matcher(source);
+        matcher = WHITESPACE.matcher(source);
     }
 
     /** A syntax error and its position. Lines and columns start at 1. */
@@ -77,7 +77,7 @@ public final class HclParser {
     public static ObjectNode parse(String text) throws SyntaxException {
         var parser = new HclParser(text);
         ObjectNode root = NODES.objectNode();
-        while (parser.next() != END) {
+        while (parser.peek() != END) {
             parser.item(root);
         }
         return root;
@@ -86,23 +86,23 @@ public final class HclParser {
     /** Parses {@code name = value}, {@code name { … }} or {@code name "label" { … }}. */
     private void item(ObjectNode into) throws SyntaxException {
         List<String> names = new ArrayList<>();
-        while (Character.isLetter(next()) || next() == '_' || next() == '"') {
-            names.add(next() == '"' ? string() : take(WORD));
+        while (Character.isLetter(peek()) || peek() == '_' || peek() == '"') {
+            names.add(peek() == '"' ? string() : take(WORD));
             if (names.size() > MAX_DEPTH) {
-                throw fault(at, "nested too deeply");
+                throw syntaxError(position, "nested too deeply");
             }
         }
         if (names.isEmpty()) {
             throw unexpected("a name");
         }
-        if (next() == '=' && names.size() > 1) {
-            throw fault(at, "found '=' after several names, expected '{'");
+        if (peek() == '=' && names.size() > 1) {
+            throw syntaxError(position, "found '=' after several names, expected '{'");
         }
         JsonNode value;
-        if (next() == '=') {
-            at++;
+        if (peek() == '=') {
+            position++;
             value = value();
-        } else if (next() == '{') {
+        } else if (peek() == '{') {
             value = object();
             for (int i = names.size() - 1; i > 0; i--) {
                 value = NODES.objectNode().set(names.get(i), value);
@@ -128,8 +128,8 @@ public final class HclParser {
     }
 
     private JsonNode value() throws SyntaxException {
-        int first = next();
-        int from = at;
+        int first = peek();
+        int start = position;
         return switch (first) {
             case '"' -> NODES.textNode(string());
             case '<' -> NODES.textNode(heredoc());
@@ -137,7 +137,7 @@ public final class HclParser {
             case '[' -> list();
             default -> {
                 if (first == '-' || first >= '0' && first <= '9') {
-                    yield number(from, take(WORD));
+                    yield number(start, take(WORD));
                 }
                 String word = take(WORD);
                 if (word.equals("true") || word.equals("false")) {
@@ -145,25 +145,25 @@ public final class HclParser {
                 }
                 throw word.isEmpty()
                         ? unexpected("a value")
-                        : fault(
-                                from,
+                        : syntaxError(
+                                start,
                                 "found "
-                                        + shortened(word)
+                                        + redactIfLong(word)
                                         + ", expected a value; strings must be in double quotes");
             }
         };
     }
 
-    private JsonNode number(int from, String word) throws SyntaxException {
+    private JsonNode number(int start, String word) throws SyntaxException {
         boolean negative = word.startsWith("-");
         String digits = negative ? word.substring(1) : word;
         try {
             if (digits.length() <= MAX_DIGITS && digits.matches("0[xX].+")) {
-                return whole(new BigInteger(digits.substring(2), 16), negative);
+                return integer(new BigInteger(digits.substring(2), 16), negative);
             }
             if (digits.length() <= MAX_DIGITS && digits.matches("[0-9]+")) {
                 boolean octal = digits.length() > 1 && digits.startsWith("0");
-                return whole(new BigInteger(digits, octal ? 8 : 10), negative);
+                return integer(new BigInteger(digits, octal ? 8 : 10), negative);
             }
             if (digits.length() <= MAX_DIGITS
                     && digits.matches("[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)?")
@@ -173,10 +173,10 @@ public final class HclParser {
         } catch (NumberFormatException e) {
             // Fall through to the error for an invalid number.
         }
-        throw fault(from, "found " + shortened(word) + ", expected a number");
+        throw syntaxError(start, "found " + redactIfLong(word) + ", expected a number");
     }
 
-    private static JsonNode whole(BigInteger magnitude, boolean negative) {
+    private static JsonNode integer(BigInteger magnitude, boolean negative) {
         BigInteger value = negative ? magnitude.negate() : magnitude;
         return value.bitLength() < Long.SIZE
                 ? NODES.numberNode(value.longValueExact())
@@ -184,10 +184,10 @@ public final class HclParser {
     }
 
     private ObjectNode object() throws SyntaxException {
-        deeper();
+        enterNested();
         ObjectNode object = NODES.objectNode();
         while (!skip('}')) {
-            if (next() == END) {
+            if (peek() == END) {
                 throw unexpected("'}'");
             }
             item(object);
@@ -197,11 +197,11 @@ public final class HclParser {
     }
 
     private ArrayNode list() throws SyntaxException {
-        deeper();
+        enterNested();
         ArrayNode list = NODES.arrayNode();
         while (!skip(']')) {
             list.add(value());
-            if (!skip(',') && next() != ']') {
+            if (!skip(',') && peek() != ']') {
                 throw unexpected("',' or ']'");
             }
         }
@@ -210,25 +210,25 @@ public final class HclParser {
     }
 
     /** Consumes the bracket that opens an object or a list, and checks the nesting depth. */
-    private void deeper() throws SyntaxException {
+    private void enterNested() throws SyntaxException {
         if (++depth > MAX_DEPTH) {
-            throw fault(at, "nested too deeply");
+            throw syntaxError(position, "nested too deeply");
         }
-        at++;
+        position++;
     }
 
     /** Skips whitespace and comments, and returns the next character or {@link #END}. */
-    private int next() throws SyntaxException {
-        take(BLANKS);
-        if (source.startsWith("/*", at)) {
-            throw fault(at, "unterminated comment");
+    private int peek() throws SyntaxException {
+        take(WHITESPACE);
+        if (source.startsWith("/*", position)) {
+            throw syntaxError(position, "unterminated comment");
         }
-        return at < source.length() ? source.charAt(at) : END;
+        return position < source.length() ? source.charAt(position) : END;
     }
 
     private boolean skip(char mark) throws SyntaxException {
-        boolean found = next() == mark;
-        at += found ? 1 : 0;
+        boolean found = peek() == mark;
+        position += found ? 1 : 0;
         return found;
     }
 
@@ -236,20 +236,20 @@ public final class HclParser {
      * Consumes and returns the input that matches the pattern, or returns an empty string if there
      * is no match.
      */
-    private String take(Pattern form) {
-        if (!matcher.usePattern(form).region(at, source.length()).lookingAt()) {
+    private String take(Pattern pattern) {
+        if (!matcher.usePattern(pattern).region(position, source.length()).lookingAt()) {
             return "";
         }
-        at = matcher.end();
+        position = matcher.end();
         return matcher.group();
     }
 
     private String string() throws SyntaxException {
-        int from = at++;
+        int start = position++;
         var content = new StringBuilder();
         int braces = 0;
-        while (at < source.length()) {
-            char c = source.charAt(at++);
+        while (position < source.length()) {
+            char c = source.charAt(position++);
             if (braces > 0) {
                 braces += c == '{' ? 1 : c == '}' ? -1 : 0;
             } else if (c == '"') {
@@ -257,50 +257,53 @@ public final class HclParser {
             } else if (c == '\n') {
                 break;
             } else if (c == '\\') {
-                content.appendCodePoint(escaped());
+                content.appendCodePoint(escapeSequence());
                 continue;
-            } else if (c == '$' && source.startsWith("{", at)) {
+            } else if (c == '$' && source.startsWith("{", position)) {
                 content.append(c);
-                c = source.charAt(at++);
+                c = source.charAt(position++);
                 braces = 1;
             }
             content.append(c);
         }
-        throw fault(from, "unterminated string");
+        throw syntaxError(start, "unterminated string");
     }
 
-    private int escaped() throws SyntaxException {
-        int from = at - 1;
-        char c = at < source.length() ? source.charAt(at++) : '\0';
+    private int escapeSequence() throws SyntaxException {
+        int start = position - 1;
+        char c = position < source.length() ? source.charAt(position++) : '\0';
         int plain = "abfnrtv\"\\".indexOf(c);
         return switch (c) {
-            case 'x' -> code(from, 2, 16);
-            case 'u' -> code(from, 4, 16);
-            case 'U' -> code(from, 8, 16);
+            case 'x' -> codePoint(start, 2, 16);
+            case 'u' -> codePoint(start, 4, 16);
+            case 'U' -> codePoint(start, 8, 16);
             case '0', '1', '2', '3', '4', '5', '6', '7' -> {
-                at--;
-                yield code(from, 3, 8);
+                position--;
+                yield codePoint(start, 3, 8);
             }
             default -> {
                 if (plain < 0) {
-                    throw fault(from, "invalid escape sequence");
+                    throw syntaxError(start, "invalid escape sequence");
                 }
                 yield "\u0007\b\f\n\r\t\u000b\"\\".charAt(plain);
             }
         };
     }
 
-    private int code(int from, int length, int radix) throws SyntaxException {
+    private int codePoint(int start, int length, int radix) throws SyntaxException {
         long value = 0;
         for (int i = 0; i < length; i++) {
-            int digit = at < source.length() ? Character.digit(source.charAt(at++), radix) : -1;
+            int digit =
+                    position < source.length()
+                            ? Character.digit(source.charAt(position++), radix)
+                            : -1;
             if (digit < 0) {
-                throw fault(from, "escape sequence has too few digits");
+                throw syntaxError(start, "escape sequence has too few digits");
             }
             value = value * radix + digit;
         }
         if (value > Character.MAX_CODE_POINT) {
-            throw fault(from, "escape sequence is not a valid code point");
+            throw syntaxError(start, "escape sequence is not a valid code point");
         }
         return (int) value;
     }
@@ -310,18 +313,18 @@ public final class HclParser {
      * marker is removed from each line.
      */
     private String heredoc() throws SyntaxException {
-        int from = at;
+        int start = position;
         if (take(HEREDOC).isEmpty()) {
-            throw fault(from, "found '<<', expected a heredoc marker followed by a newline");
+            throw syntaxError(start, "found '<<', expected a heredoc marker followed by a newline");
         }
         boolean indented = !matcher.group(1).isEmpty();
         String marker = matcher.group(2);
         Matcher end = Pattern.compile("(?md)^([ \\t]*)" + marker + "[ \\t\\r]*$").matcher(source);
-        if (!end.find(at)) {
-            throw fault(from, "unterminated heredoc: missing the end marker " + marker);
+        if (!end.find(position)) {
+            throw syntaxError(start, "unterminated heredoc: missing the end marker " + marker);
         }
-        String content = source.substring(at, end.start()).replace("\r\n", "\n");
-        at = end.end();
+        String content = source.substring(position, end.start()).replace("\r\n", "\n");
+        position = end.end();
         String indent = end.group(1);
         return indented
                         && content.lines()
@@ -332,30 +335,30 @@ public final class HclParser {
 
     /** Returns the error for an unexpected token at the current position. */
     private SyntaxException unexpected(String expected) throws SyntaxException {
-        int first = next();
-        int from = at;
+        int first = peek();
+        int start = position;
         String word = take(WORD);
         if (first == '"') {
-            word = '"' + shortened(string()) + '"';
+            word = '"' + redactIfLong(string()) + '"';
         } else if (!word.isEmpty()) {
-            word = shortened(word);
+            word = redactIfLong(word);
         } else if (first == END) {
             word = "the end of the input";
         } else if ("=,{}[]".indexOf(first) >= 0) {
             word = "'" + (char) first + "'";
         } else {
-            String found = Character.toString(source.codePointAt(at));
-            return fault(from, "found " + found + ", but strings must be in double quotes");
+            String found = Character.toString(source.codePointAt(position));
+            return syntaxError(start, "found " + found + ", but strings must be in double quotes");
         }
-        return fault(from, "found " + word + ", expected " + expected);
+        return syntaxError(start, "found " + word + ", expected " + expected);
     }
 
     /** Hides a long token in an error message, because it may be an unquoted key or password. */
-    private static String shortened(String word) {
+    private static String redactIfLong(String word) {
         return word.length() <= 12 ? word : "…";
     }
 
-    private SyntaxException fault(int place, String message) {
-        return new SyntaxException(source.substring(0, place), message);
+    private SyntaxException syntaxError(int offset, String message) {
+        return new SyntaxException(source.substring(0, offset), message);
     }
 }

@@ -19,29 +19,30 @@ public final class ClientQuota {
             Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
     /** The estimated memory of a blocking query on a server: its request and its thread. */
-    private static final int WAITING_READ = 4 << 10;
+    private static final int BLOCKING_QUERY_BYTES = 4 << 10;
 
     /** The estimated memory of a blocking HTTP request, including its connection. */
-    private static final int WAITING_REQUEST = 12 << 10;
+    private static final int BLOCKING_REQUEST_BYTES = 12 << 10;
 
     /**
      * The estimated number of copies of a write that exist until it is applied: bytes, strings,
      * JSON and the log entry.
      */
-    private static final int COPIES = 6;
+    private static final int COPIES_PER_WRITE = 6;
 
     /** The number of blocking HTTP requests. */
     public static final ClientQuota HTTP_READS =
-            new ClientQuota(2 * EIGHTH_OF_HEAP / WAITING_REQUEST, Integer.MAX_VALUE);
+            new ClientQuota(2 * EIGHTH_OF_HEAP / BLOCKING_REQUEST_BYTES, Integer.MAX_VALUE);
 
     /** The bytes of unusually large request headers. */
-    public static final ClientQuota HTTP_HEADS = quarterEach(EIGHTH_OF_HEAP / 2);
+    public static final ClientQuota HTTP_HEADERS = quarterPerClient(EIGHTH_OF_HEAP / 2);
 
     /** The bytes of large request bodies whose requests have not completed. */
-    public static final ClientQuota HTTP_BODIES = quarterEach(EIGHTH_OF_HEAP / COPIES);
+    public static final ClientQuota HTTP_BODIES =
+            quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
 
     /** The number of large HTTP responses that are being written. */
-    public static final ClientQuota HTTP_ANSWERS = quarterEach(16);
+    public static final ClientQuota HTTP_RESPONSES = quarterPerClient(16);
 
     /** Expensive reads in progress. One client may use half of the CPUs. */
     public static final ClientQuota LONG_READS_PER_CLIENT =
@@ -56,17 +57,18 @@ public final class ClientQuota {
      * applications that use it.
      */
     public static final ClientQuota RPC_READS =
-            new ClientQuota(EIGHTH_OF_HEAP / WAITING_READ, 12_000);
+            new ClientQuota(EIGHTH_OF_HEAP / BLOCKING_QUERY_BYTES, 12_000);
 
     /**
      * Bytes of large requests that await a server's response. Without this limit, one HTTP client
      * could use up its agent's share of {@link #RPC_REQUESTS} and so block the agent's connection.
      */
-    public static final ClientQuota FORWARDED_REQUESTS = quarterEach(EIGHTH_OF_HEAP / COPIES);
+    public static final ClientQuota FORWARDED_REQUESTS =
+            quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
 
     /** The bytes of large requests on port 8300 that have no response yet. */
     public static final ClientQuota RPC_REQUESTS =
-            new ClientQuota(EIGHTH_OF_HEAP / COPIES, Integer.MAX_VALUE);
+            new ClientQuota(EIGHTH_OF_HEAP / COPIES_PER_WRITE, Integer.MAX_VALUE);
 
     /**
      * The bytes of large Raft requests. They have their own quota so that other requests cannot
@@ -79,16 +81,16 @@ public final class ClientQuota {
      * The number of large responses on port 8300 that are being written. Each agent's share equals
      * {@link #HTTP_RESPONSES}.
      */
-    public static final ClientQuota RPC_ANSWERS = quarterEach(64);
+    public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 
     /** The bytes of large gossip messages that have not been decoded yet. */
     public static final ClientQuota GOSSIP_MESSAGES =
-            new ClientQuota(EIGHTH_OF_HEAP / COPIES, Integer.MAX_VALUE);
+            new ClientQuota(EIGHTH_OF_HEAP / COPIES_PER_WRITE, Integer.MAX_VALUE);
 
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long ACQUIRE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private final Semaphore all;
-    private final int each;
+    private final Semaphore total;
+    private final int perClient;
     private final Map<Object, Share> shares = new ConcurrentHashMap<>();
 
     /**
@@ -97,13 +99,13 @@ public final class ClientQuota {
      * @param total the limit for all clients together
      * @param perClient the limit for one client, which is capped at three quarters of the total
      */
-    ClientQuota(long all, long each) {
-        this.all = new Semaphore((int) Math.min(all, Integer.MAX_VALUE), true);
-        this.each = (int) Math.min(each, all - all / 4);
+    ClientQuota(long total, long perClient) {
+        this.total = new Semaphore((int) Math.min(total, Integer.MAX_VALUE), true);
+        this.perClient = (int) Math.min(perClient, total - total / 4);
     }
 
-    private static ClientQuota quarterEach(long all) {
-        return new ClientQuota(all, all / 4);
+    private static ClientQuota quarterPerClient(long total) {
+        return new ClientQuota(total, total / 4);
     }
 
     /** The quota of one client. It exists while the client holds or waits for a permit. */
@@ -131,8 +133,8 @@ public final class ClientQuota {
         @Override
         public void close() {
             if (closed.compareAndSet(false, true)) {
-                all.release(amount);
-                leave(client, amount);
+                total.release(amount);
+                releaseShare(client, amount);
             }
         }
     }
@@ -144,8 +146,8 @@ public final class ClientQuota {
      * @param amount the amount to acquire, which is capped at the per-client limit
      * @throws ApiException with {@code OVERLOADED} if the wait times out
      */
-    public Permit take(Object client, long amount) throws InterruptedException {
-        Permit permit = take(client, amount, PATIENCE_NANOS);
+    public Permit acquire(Object client, long amount) throws InterruptedException {
+        Permit permit = acquire(client, amount, ACQUIRE_TIMEOUT_NANOS);
         if (permit == null) {
             throw exhausted();
         }
@@ -160,45 +162,45 @@ public final class ClientQuota {
     }
 
     /** Acquires a part of the quota without waiting, or returns null if it is not available. */
-    public @Nullable Permit tryTake(Object client, long amount) {
+    public @Nullable Permit tryAcquire(Object client, long amount) {
         try {
-            return take(client, amount, 0);
+            return acquire(client, amount, 0);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return null;
         }
     }
 
-    private @Nullable Permit take(Object client, long amount, long nanos)
+    private @Nullable Permit acquire(Object client, long amount, long timeoutNanos)
             throws InterruptedException {
         Object key = ClientKey.key(client);
-        int wanted = (int) Math.min(amount, each);
-        long end = System.nanoTime() + nanos;
-        Share share = shares.compute(key, (_, known) -> enter(known));
-        int taken = 0;
+        int permits = (int) Math.min(amount, perClient);
+        long deadline = System.nanoTime() + timeoutNanos;
+        Share share = shares.compute(key, (_, existing) -> retainShare(existing));
+        int acquired = 0;
         Permit permit = null;
         try {
-            if (share.tryAcquire(wanted, nanos, TimeUnit.NANOSECONDS)) {
-                taken = wanted;
-                if (all.tryAcquire(wanted, end - System.nanoTime(), TimeUnit.NANOSECONDS)) {
-                    permit = new Permit(key, wanted);
+            if (share.tryAcquire(permits, timeoutNanos, TimeUnit.NANOSECONDS)) {
+                acquired = permits;
+                if (total.tryAcquire(permits, deadline - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                    permit = new Permit(key, permits);
                 }
             }
             return permit;
         } finally {
             if (permit == null) {
-                leave(key, taken);
+                releaseShare(key, acquired);
             }
         }
     }
 
-    private Share enter(@Nullable Share known) {
-        Share share = known == null ? new Share(each) : known;
+    private Share retainShare(@Nullable Share existing) {
+        Share share = existing == null ? new Share(perClient) : existing;
         share.users++;
         return share;
     }
 
-    private void leave(Object client, int amount) {
+    private void releaseShare(Object client, int amount) {
         shares.computeIfPresent(
                 client,
                 (_, share) -> {

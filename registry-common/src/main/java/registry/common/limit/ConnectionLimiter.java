@@ -16,12 +16,12 @@ import java.util.function.Consumer;
  * client with the most connections is evicted. This class is thread-safe.
  */
 public final class ConnectionLimiter<T> {
-    private final int most;
-    private final int each;
-    private final Consumer<T> end;
+    private final int maxTotal;
+    private final int maxPerClient;
+    private final Consumer<T> onEvicted;
 
     @GuardedBy("this")
-    private final Map<InetAddress, SequencedSet<T>> taken = new HashMap<>();
+    private final Map<InetAddress, SequencedSet<T>> byClient = new HashMap<>();
 
     @GuardedBy("this")
     private int count;
@@ -31,55 +31,56 @@ public final class ConnectionLimiter<T> {
      *
      * @param onEvicted closes an evicted connection; must not block
      */
-    public ConnectionLimiter(int most, int each, Consumer<T> end) {
-        this.most = most;
-        this.each = each;
-        this.end = end;
+    public ConnectionLimiter(int maxTotal, int maxPerClient, Consumer<T> onEvicted) {
+        this.maxTotal = maxTotal;
+        this.maxPerClient = maxPerClient;
+        this.onEvicted = onEvicted;
     }
 
     /**
      * Counts a connection until it is {@linkplain #release released}. Returns false if the client
      * is already at its limit.
      */
-    public boolean take(InetAddress client, T user) {
-        T loser = null;
+    public boolean tryAcquire(InetAddress client, T connection) {
+        T evicted = null;
         synchronized (this) {
             InetAddress network = ClientKey.of(client);
-            if (taken.getOrDefault(network, Collections.emptySortedSet()).size() >= each) {
+            if (byClient.getOrDefault(network, Collections.emptySortedSet()).size()
+                    >= maxPerClient) {
                 return false;
             }
-            if (count == most) {
+            if (count == maxTotal) {
                 var largest =
                         Collections.max(
-                                taken.entrySet(),
+                                byClient.entrySet(),
                                 Comparator.comparing(entry -> entry.getValue().size()));
-                loser = largest.getValue().getFirst();
-                leave(largest.getKey(), loser);
+                evicted = largest.getValue().getFirst();
+                release(largest.getKey(), evicted);
             }
-            taken.computeIfAbsent(network, _ -> new LinkedHashSet<>()).add(user);
+            byClient.computeIfAbsent(network, _ -> new LinkedHashSet<>()).add(connection);
             count++;
         }
-        if (loser != null) {
-            end.accept(loser);
+        if (evicted != null) {
+            onEvicted.accept(evicted);
         }
         return true;
     }
 
     /** Marks a connection as recently used. Does nothing if the connection has been released. */
-    public synchronized void use(InetAddress client, T user) {
-        SequencedSet<T> own = taken.get(ClientKey.of(client));
-        if (own != null && own.contains(user)) {
-            own.addLast(user);
+    public synchronized void touch(InetAddress client, T connection) {
+        SequencedSet<T> connections = byClient.get(ClientKey.of(client));
+        if (connections != null && connections.contains(connection)) {
+            connections.addLast(connection);
         }
     }
 
     /** Stops counting a connection. This method is idempotent. */
-    public synchronized void leave(InetAddress client, T user) {
-        taken.computeIfPresent(
+    public synchronized void release(InetAddress client, T connection) {
+        byClient.computeIfPresent(
                 ClientKey.of(client),
-                (_, own) -> {
-                    count -= own.remove(user) ? 1 : 0;
-                    return own.isEmpty() ? null : own;
+                (_, connections) -> {
+                    count -= connections.remove(connection) ? 1 : 0;
+                    return connections.isEmpty() ? null : connections;
                 });
     }
 }

@@ -10,7 +10,7 @@ import java.util.Map;
  * This class is thread-safe.
  */
 public final class LogRateLimiter {
-    private static final int MAX_LINES = 1_000;
+    private static final int MAX_KEYS = 1_000;
 
     private final long intervalNanos;
 
@@ -19,7 +19,7 @@ public final class LogRateLimiter {
      * of a message.
      */
     @GuardedBy("this")
-    private final Map<Integer, Long> last = new HashMap<>();
+    private final Map<Integer, Long> lastLogged = new HashMap<>();
 
     public LogRateLimiter(Duration interval) {
         intervalNanos = interval.toNanos();
@@ -30,9 +30,9 @@ public final class LogRateLimiter {
      *
      * @param key a string that identifies the message
      */
-    public synchronized boolean allows(String line) {
+    public synchronized boolean allows(String key) {
         long now = System.nanoTime();
-        last.values().removeIf(before -> now - before >= intervalNanos);
-        return last.size() < MAX_LINES && last.putIfAbsent(line.hashCode(), now) == null;
+        lastLogged.values().removeIf(loggedAt -> now - loggedAt >= intervalNanos);
+        return lastLogged.size() < MAX_KEYS && lastLogged.putIfAbsent(key.hashCode(), now) == null;
     }
 }

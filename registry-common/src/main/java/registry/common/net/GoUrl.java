@@ -33,7 +33,7 @@ public record GoUrl(
                     "(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
 
     /** Host names have at most 253 characters. The limit also bounds the cost of IDN encoding. */
-    private static final int MAX_HOST = 300;
+    private static final int MAX_HOST_LENGTH = 300;
 
     private static final Pattern HOST =
             Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
@@ -47,7 +47,7 @@ public record GoUrl(
 
     private static final Pattern BAD_ESCAPE = Pattern.compile("%(?![0-9a-fA-F]{2}).{0,2}");
     private static final Pattern NOT_IN_HOST = Pattern.compile("[ {}|^\\\\`/?#@\\x00-\\x1f]");
-    private static final String LEFT_IN_PATHS = PercentEncoding.IN_PATHS + "!'()*[]%";
+    private static final String ALLOWED_IN_PATHS = PercentEncoding.IN_PATHS + "!'()*[]%";
 
     /**
      * Parses a URL or a relative reference.
@@ -58,42 +58,42 @@ public record GoUrl(
     public static GoUrl parse(String text) {
         Matcher parts = PARTS.matcher(text);
         if (!parts.matches() || text.chars().anyMatch(c -> c < ' ' || c == 0x7f)) {
-            throw fault(text, "invalid control character in URL");
+            throw parseError(text, "invalid control character in URL");
         }
         String scheme = parts.group(1) == null ? "" : parts.group(1).toLowerCase(Locale.ROOT);
         String authority = parts.group(2) == null ? "" : parts.group(2);
         String path = parts.group(3);
         if (scheme.isEmpty() && authority.isEmpty() && path.split("/", 2)[0].contains(":")) {
-            throw fault(text, "missing scheme, such as http://");
+            throw parseError(text, "missing scheme, such as http://");
         }
         int at = authority.lastIndexOf('@');
         String user = at < 0 ? null : authority.substring(0, at);
         String host = authority.substring(at + 1).replaceFirst(":$", "");
-        if (host.length() > MAX_HOST
+        if (host.length() > MAX_HOST_LENGTH
                 || !HOST.matcher(host).matches()
                 || NOT_IN_HOST.matcher(host).find()) {
-            throw fault(text, "invalid host or port");
+            throw parseError(text, "invalid host or port");
         }
         Matcher bad = BAD_ESCAPE.matcher(path);
         if (bad.find()) {
-            throw fault(text, "invalid URL escape \"" + bad.group() + '"');
+            throw parseError(text, "invalid URL escape \"" + bad.group() + '"');
         }
         if (user != null && BAD_ESCAPE.matcher(user).find()) {
-            throw fault(text, "invalid URL escape in user or password");
+            throw parseError(text, "invalid URL escape in user or password");
         }
         return new GoUrl(scheme, user, host, escaped(path), parts.group(4));
     }
 
-    private static IllegalArgumentException fault(String text, String why) {
+    private static IllegalArgumentException parseError(String text, String reason) {
         String quoted = withoutPassword(text).replace("\\", "\\\\").replace("\"", "\\\"");
-        return new IllegalArgumentException("parse \"%s\": %s".formatted(quoted, why));
+        return new IllegalArgumentException("parse \"%s\": %s".formatted(quoted, reason));
     }
 
     /**
      * Returns the path unchanged if all its characters are allowed, and otherwise encodes it again.
      */
     private static String escaped(String path) {
-        return path.chars().allMatch(c -> PercentEncoding.isPlain(c, LEFT_IN_PATHS))
+        return path.chars().allMatch(c -> PercentEncoding.isPlain(c, ALLOWED_IN_PATHS))
                 ? path
                 : PercentEncoding.encode(unescaped(path), PercentEncoding.IN_PATHS);
     }
@@ -158,25 +158,34 @@ public record GoUrl(
 
     /** Resolves the value of a {@code Location} header against this URL. */
     public GoUrl resolve(String location) {
-        GoUrl to = parse(location);
-        if (!to.scheme.isEmpty()) {
-            return to;
+        GoUrl reference = parse(location);
+        if (!reference.scheme.isEmpty()) {
+            return reference;
         }
-        if (!to.authority.isEmpty()) {
-            return new GoUrl(scheme, to.userInfo, to.authority, to.path, to.query);
-        }
-        if (to.path.isEmpty()) {
+        if (!reference.authority.isEmpty()) {
             return new GoUrl(
-                    scheme, userInfo, authority, path, to.query == null ? query : to.query);
+                    scheme,
+                    reference.userInfo,
+                    reference.authority,
+                    reference.path,
+                    reference.query);
         }
-        String whole =
-                to.path.startsWith("/")
-                        ? to.path
-                        : path.substring(0, path.lastIndexOf('/') + 1) + to.path;
-        return new GoUrl(scheme, userInfo, authority, withoutDots(whole), to.query);
+        if (reference.path.isEmpty()) {
+            return new GoUrl(
+                    scheme,
+                    userInfo,
+                    authority,
+                    path,
+                    reference.query == null ? query : reference.query);
+        }
+        String merged =
+                reference.path.startsWith("/")
+                        ? reference.path
+                        : path.substring(0, path.lastIndexOf('/') + 1) + reference.path;
+        return new GoUrl(scheme, userInfo, authority, removeDotSegments(merged), reference.query);
     }
 
-    private static String withoutDots(String path) {
+    private static String removeDotSegments(String path) {
         var kept = new ArrayDeque<String>();
         String[] parts = path.split("/", -1);
         for (String part : parts) {
@@ -186,18 +195,19 @@ public record GoUrl(
                 kept.addLast(part);
             }
         }
-        boolean folder = parts[parts.length - 1].matches("\\.\\.?");
-        String joined = String.join("/", kept) + (folder ? "/" : "");
+        boolean isDirectory = parts[parts.length - 1].matches("\\.\\.?");
+        String joined = String.join("/", kept) + (isDirectory ? "/" : "");
         return joined.startsWith("/") ? joined : "/" + joined;
     }
 
     /** Converts this URL to a {@link URI} without the user information and the query. */
     public URI toUri() {
         String host = host();
-        String shown = host.contains(":") ? "[" + host + "]" : host.isEmpty() ? "localhost" : host;
+        String uriHost =
+                host.contains(":") ? "[" + host + "]" : host.isEmpty() ? "localhost" : host;
         String port = part(2).isEmpty() ? "" : ":" + part(2);
         try {
-            return URI.create(scheme + "://" + shown + port + path);
+            return URI.create(scheme + "://" + uriHost + port + path);
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException("invalid host \"%s\"".formatted(authority), e);
         }

@@ -10,7 +10,7 @@ import registry.common.os.TextFiles;
 /** A host and port that were written as {@code host:port} or {@code [v6]:port}. */
 public record HostPort(String host, int port) {
     /** Entries of {@code /etc/services} that also work on hosts without that file. */
-    private static final List<String> KNOWN =
+    private static final List<String> BUILT_IN_SERVICES =
             List.of(
                     "http 80/tcp",
                     "https 443/tcp",
@@ -45,10 +45,10 @@ public record HostPort(String host, int port) {
                 throw new IOException(
                         "dial " + network + ": address " + text + ": missing port in address");
             }
-            return new HostPort(bare(text), defaultPort);
+            return new HostPort(normalizeHost(text), defaultPort);
         }
         return new HostPort(
-                bare(text.substring(0, colon)), port(text.substring(colon + 1), network));
+                normalizeHost(text.substring(0, colon)), port(text.substring(colon + 1), network));
     }
 
     private static int port(String text, String network) throws IOException {
@@ -59,7 +59,7 @@ public record HostPort(String host, int port) {
             }
             return port;
         }
-        Integer named = named(text, network);
+        Integer named = lookUpService(text, network);
         if (named == null) {
             throw new IOException(
                     "dial " + network + ": lookup " + network + "/" + text + ": unknown port");
@@ -67,15 +67,15 @@ public record HostPort(String host, int port) {
         return named;
     }
 
-    private static String bare(String host) {
+    private static String normalizeHost(String host) {
         String bare = IpAddresses.withoutBrackets(host);
         return bare.isEmpty() ? "localhost" : bare;
     }
 
     /** Returns the port of a named service, or null if the name is unknown. */
-    private static @Nullable Integer named(String name, String network) {
+    private static @Nullable Integer lookUpService(String name, String network) {
         var lines = new ArrayList<>(TextFiles.lines(Path.of("/etc/services")));
-        lines.addAll(KNOWN);
+        lines.addAll(BUILT_IN_SERVICES);
         for (String line : lines) {
             List<String> words = List.of(line.split("#", 2)[0].strip().split("\\s+"));
             if (words.contains(name)

@@ -15,10 +15,10 @@ public final class PercentEncoding {
     private PercentEncoding() {}
 
     /** Encodes every byte except ASCII letters, digits and the characters in {@code allowed}. */
-    static String encode(byte[] text, String kept) {
+    static String encode(byte[] text, String allowed) {
         var out = new StringBuilder(text.length + 16);
         for (byte b : text) {
-            if (isPlain(b, kept)) {
+            if (isPlain(b, allowed)) {
                 out.append((char) b);
             } else {
                 HEX.toHexDigits(out.append('%'), b);
@@ -40,25 +40,25 @@ public final class PercentEncoding {
     /**
      * Returns whether a character is an ASCII letter, an ASCII digit, or one of {@code allowed}.
      */
-    static boolean isPlain(int c, String others) {
+    static boolean isPlain(int c, String allowed) {
         return c >= 'a' && c <= 'z'
                 || c >= 'A' && c <= 'Z'
                 || c >= '0' && c <= '9'
-                || others.indexOf(c) >= 0;
+                || allowed.indexOf(c) >= 0;
     }
 
     /** Decodes a string, or returns null if it contains an invalid escape. */
     public static byte @Nullable [] decode(String text) {
         byte[] in = text.getBytes(StandardCharsets.UTF_8);
         var out = new ByteArrayOutputStream(in.length);
-        for (int at = 0; at < in.length; at++) {
-            if (in[at] != '%') {
-                out.write(in[at]);
-            } else if (at + 2 < in.length
-                    && HexFormat.isHexDigit(in[at + 1])
-                    && HexFormat.isHexDigit(in[at + 2])) {
-                int high = HexFormat.fromHexDigit(in[++at]);
-                out.write(high << 4 | HexFormat.fromHexDigit(in[++at]));
+        for (int i = 0; i < in.length; i++) {
+            if (in[i] != '%') {
+                out.write(in[i]);
+            } else if (i + 2 < in.length
+                    && HexFormat.isHexDigit(in[i + 1])
+                    && HexFormat.isHexDigit(in[i + 2])) {
+                int high = HexFormat.fromHexDigit(in[++i]);
+                out.write(high << 4 | HexFormat.fromHexDigit(in[++i]));
             } else {
                 return null;
             }

@@ -24,10 +24,10 @@ import java.util.function.UnaryOperator;
  * dropped and counted.
  */
 public final class AsyncLogStream extends OutputStream {
-    private static final int MAX_WRITES = 1_000;
-    private static final Queue<AsyncLogStream> ALL = new ConcurrentLinkedQueue<>();
+    private static final int MAX_QUEUED_WRITES = 1_000;
+    private static final Queue<AsyncLogStream> INSTANCES = new ConcurrentLinkedQueue<>();
 
-    private static volatile UnaryOperator<byte[]> form = UnaryOperator.identity();
+    private static volatile UnaryOperator<byte[]> transformer = UnaryOperator.identity();
 
     private final OutputStream out;
     private final LongConsumer onDropped;
@@ -38,7 +38,7 @@ public final class AsyncLogStream extends OutputStream {
                     1,
                     0,
                     TimeUnit.SECONDS,
-                    new LinkedBlockingQueue<>(MAX_WRITES),
+                    new LinkedBlockingQueue<>(MAX_QUEUED_WRITES),
                     Thread.ofPlatform().daemon().name("log-output").factory(),
                     (write, full) -> dropped.incrementAndGet());
 
@@ -51,12 +51,12 @@ public final class AsyncLogStream extends OutputStream {
     public AsyncLogStream(OutputStream out, LongConsumer onDropped) {
         this.out = out;
         this.onDropped = onDropped;
-        ALL.add(this);
+        INSTANCES.add(this);
     }
 
     /** Sets a transformation that all streams apply to each write. */
-    public static void setForm(UnaryOperator<byte[]> change) {
-        form = change;
+    public static void setTransformer(UnaryOperator<byte[]> newTransformer) {
+        transformer = newTransformer;
     }
 
     /** Replaces {@code System.out} and {@code System.err} with asynchronous streams. */
@@ -66,8 +66,8 @@ public final class AsyncLogStream extends OutputStream {
         Runtime.getRuntime().addShutdownHook(new Thread(AsyncLogStream::awaitWritten));
     }
 
-    private static PrintStream printer(FileDescriptor to, LongConsumer onDropped) {
-        var output = new AsyncLogStream(new FileOutputStream(to), onDropped);
+    private static PrintStream printer(FileDescriptor descriptor, LongConsumer onDropped) {
+        var output = new AsyncLogStream(new FileOutputStream(descriptor), onDropped);
         return new PrintStream(output, false, StandardCharsets.UTF_8);
     }
 
@@ -76,7 +76,7 @@ public final class AsyncLogStream extends OutputStream {
      */
     public static void awaitWritten() {
         try {
-            for (AsyncLogStream output : ALL) {
+            for (AsyncLogStream output : INSTANCES) {
                 if (output.writer.getPoolSize() > 0) {
                     output.writer.submit(() -> {}).get(1, TimeUnit.SECONDS);
                 }
@@ -101,7 +101,7 @@ public final class AsyncLogStream extends OutputStream {
 
     private void writeNow(byte[] text) {
         try {
-            out.write(form.apply(text));
+            out.write(transformer.apply(text));
         } catch (IOException e) {
             dropped.incrementAndGet();
             return;

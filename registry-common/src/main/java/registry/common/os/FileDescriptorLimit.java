@@ -17,7 +17,7 @@ public final class FileDescriptorLimit {
      * The descriptors reserved for the process. The jars and the database of a small server use
      * about 80.
      */
-    private static final int OWN = 128;
+    private static final int RESERVED = 128;
 
     private FileDescriptorLimit() {}
 
@@ -27,7 +27,7 @@ public final class FileDescriptorLimit {
      * @param sixteenths the port's share of the available descriptors, in sixteenths
      */
     public static int share(int sixteenths) {
-        return Math.max(16, limit() - OWN) / 16 * sixteenths;
+        return Math.max(16, limit() - RESERVED) / 16 * sixteenths;
     }
 
     /** Returns the soft limit on open files. See proc_pid_limits(5). */

@@ -17,15 +17,15 @@ public final class HeapMonitor {
      *
      * @param live the usage after the last full collection
      */
-    public record Old(long used, long live) {}
+    public record OldGenUsage(long used, long live) {}
 
     /** The maximum size of the young generation, which lib/launcher.sh sets. */
-    private static final long NEW = 24 << 20;
+    private static final long YOUNG_GEN_BYTES = 24 << 20;
 
     private static final Runtime JVM = Runtime.getRuntime();
     private static final HeapMonitor PROCESS =
             new HeapMonitor(
-                    JVM.maxMemory() - NEW,
+                    JVM.maxMemory() - YOUNG_GEN_BYTES,
                     () -> JVM.totalMemory() - JVM.freeMemory(),
                     Pool::read,
                     System::gc,
@@ -33,12 +33,12 @@ public final class HeapMonitor {
 
     private final long max;
     private final LongSupplier used;
-    private final Supplier<Old> old;
+    private final Supplier<OldGenUsage> old;
     private final Runnable collection;
     private final LongSupplier nanoTime;
 
     @GuardedBy("this")
-    private long lookAgain;
+    private long nextCollectionNanos;
 
     /**
      * Creates a monitor.
@@ -49,7 +49,7 @@ public final class HeapMonitor {
     public HeapMonitor(
             long max,
             LongSupplier used,
-            Supplier<Old> old,
+            Supplier<OldGenUsage> old,
             Runnable collection,
             LongSupplier nanoTime) {
         this.max = max;
@@ -57,7 +57,7 @@ public final class HeapMonitor {
         this.old = old;
         this.collection = collection;
         this.nanoTime = nanoTime;
-        this.lookAgain = nanoTime.getAsLong();
+        this.nextCollectionNanos = nanoTime.getAsLong();
     }
 
     public static HeapMonitor ofProcess() {
@@ -72,8 +72,8 @@ public final class HeapMonitor {
                         .max(Comparator.comparing(pool -> pool.getUsage().getMax()))
                         .orElseThrow();
 
-        static Old read() {
-            return new Old(OLD.getUsage().getUsed(), OLD.getCollectionUsage().getUsed());
+        static OldGenUsage read() {
+            return new OldGenUsage(OLD.getUsage().getUsed(), OLD.getCollectionUsage().getUsed());
         }
     }
 
@@ -90,7 +90,7 @@ public final class HeapMonitor {
         if (used.getAsLong() < max / 4) {
             return 0;
         }
-        Old now = old.get();
+        OldGenUsage now = old.get();
         return (int) (100 * Math.min(now.used, now.live) / max);
     }
 
@@ -103,17 +103,17 @@ public final class HeapMonitor {
     }
 
     private synchronized boolean measure(long limit) {
-        Old now = old.get();
-        boolean unsure =
+        OldGenUsage now = old.get();
+        boolean uncertain =
                 now.live <= limit
                         ? now.used > limit && now.used - now.live > max / 16
-                        : nanoTime.getAsLong() - lookAgain >= 0;
-        if (unsure) {
-            long begun = nanoTime.getAsLong();
+                        : nanoTime.getAsLong() - nextCollectionNanos >= 0;
+        if (uncertain) {
+            long start = nanoTime.getAsLong();
             collection.run();
-            long ended = nanoTime.getAsLong();
+            long end = nanoTime.getAsLong();
             // Spend at most 2% of the time on collections while the heap stays full.
-            lookAgain = ended + 50 * (ended - begun);
+            nextCollectionNanos = end + 50 * (end - start);
             now = old.get();
         }
         return Math.min(now.used, now.live) > limit;

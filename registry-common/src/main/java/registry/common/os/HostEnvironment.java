@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * Hides the changes that the launcher and the JVM make to the process name, environment and limits.
  */
 public final class HostEnvironment {
-    private static final String KEPT = "REGISTRY_HOST_";
+    private static final String SAVED_VARIABLE_PREFIX = "REGISTRY_HOST_";
 
     private HostEnvironment() {}
 
@@ -21,16 +21,16 @@ public final class HostEnvironment {
      * Changes the process name and command line, so that {@code ps} and {@code pidof} show the
      * launcher's name and arguments instead of the JVM's.
      */
-    public static void takeName(Class<?> main) {
+    public static void setProcessName(Class<?> main) {
         String name = System.getProperty("registry.command", "java");
         try {
             Files.writeString(Path.of("/proc/self/comm"), name);
             String java = Files.readString(Path.of("/proc/self/cmdline"), ISO_8859_1);
-            int at = java.indexOf(main.getName());
-            if (at < 0) {
+            int mainClassOffset = java.indexOf(main.getName());
+            if (mainClassOffset < 0) {
                 return;
             }
-            String command = name + java.substring(at + main.getName().length());
+            String command = name + java.substring(mainClassOffset + main.getName().length());
             String stat = Files.readString(Path.of("/proc/self/stat"), ISO_8859_1);
             // This is the arg_start field; see proc(5).
             String start = stat.substring(stat.lastIndexOf(')') + 2).split(" ")[45];
@@ -48,26 +48,26 @@ public final class HostEnvironment {
      * Configures a child process with the environment and open file limit that the launcher was
      * started with.
      */
-    public static ProcessBuilder restore(ProcessBuilder program) {
-        Map<String, String> environment = program.environment();
+    public static ProcessBuilder restore(ProcessBuilder process) {
+        Map<String, String> environment = process.environment();
         environment.remove("PWD"); // The launcher's shell sets this variable.
         Map.copyOf(environment)
                 .forEach((name, value) -> {
-                    if (name.startsWith(KEPT)) {
+                    if (name.startsWith(SAVED_VARIABLE_PREFIX)) {
                         environment.remove(name);
-                        String own = name.substring(KEPT.length());
+                        String originalName = name.substring(SAVED_VARIABLE_PREFIX.length());
                         if (value.isEmpty()) {
-                            environment.remove(own);
+                            environment.remove(originalName);
                         } else {
-                            environment.put(own, value);
+                            environment.put(originalName, value);
                         }
                     }
                 });
         String files = System.getProperty("registry.files", "");
         if (!files.isEmpty()) {
             var first = Stream.of("/bin/sh", "-c", "ulimit -Sn $0; unset PWD; exec \"$@\"", files);
-            program.command(Stream.concat(first, program.command().stream()).toList());
+            process.command(Stream.concat(first, process.command().stream()).toList());
         }
-        return program;
+        return process;
     }
 }

@@ -21,11 +21,11 @@ public final class ListenException extends IOException {
                                 network,
                                 address,
                                 port,
-                                explained(String.valueOf(cause.getMessage()))),
+                                withRemedy(String.valueOf(cause.getMessage()))),
                 cause);
     }
 
-    private static String explained(String reason) {
+    private static String withRemedy(String reason) {
         return switch (reason) {
             case "Address already in use" ->
                     reason + ": stop the process that uses the port, or choose another port";

@@ -40,25 +40,25 @@ public final class SignalHandler {
      * @throws ReflectiveOperationException if the JVM cannot handle the signal
      */
     public static void install(String signal, Runnable action) throws ReflectiveOperationException {
-        var waits = new AtomicBoolean();
+        var pending = new AtomicBoolean();
         var running = new Object();
         Object handler =
                 Proxy.newProxyInstance(
                         SignalHandler.class.getClassLoader(),
                         new Class<?>[] {Class.forName("sun.misc.SignalHandler")},
                         (proxy, method, arguments) -> {
-                            if (method.getName().equals("handle") && !waits.getAndSet(true)) {
+                            if (method.getName().equals("handle") && !pending.getAndSet(true)) {
                                 synchronized (running) {
-                                    waits.set(false);
+                                    pending.set(false);
                                     action.run();
                                 }
                             }
                             return null;
                         });
-        if (replace(signal, handler) == ignoring() && LEFT_IGNORED.contains(signal)) {
-            Object before = replace(SPARE, handler);
+        if (replace(signal, handler) == ignoreHandler() && LEFT_IGNORED.contains(signal)) {
+            Object previous = replace(SPARE, handler);
             copyAction(number(SPARE), number(signal));
-            replace(SPARE, before);
+            replace(SPARE, previous);
         }
     }
 
@@ -70,24 +70,24 @@ public final class SignalHandler {
     public static Object replace(String signal, @Nullable Object handler)
             throws ReflectiveOperationException {
         Class<?> handlers = Class.forName("sun.misc.SignalHandler");
-        return signals()
-                .getMethod("handle", signals(), handlers)
-                .invoke(null, named(signal), handler == null ? ignoring() : handler);
+        return signalClass()
+                .getMethod("handle", signalClass(), handlers)
+                .invoke(null, newSignal(signal), handler == null ? ignoreHandler() : handler);
     }
 
-    private static Class<?> signals() throws ReflectiveOperationException {
+    private static Class<?> signalClass() throws ReflectiveOperationException {
         return Class.forName("sun.misc.Signal");
     }
 
-    private static Object named(String signal) throws ReflectiveOperationException {
-        return signals().getConstructor(String.class).newInstance(signal);
+    private static Object newSignal(String signal) throws ReflectiveOperationException {
+        return signalClass().getConstructor(String.class).newInstance(signal);
     }
 
     private static int number(String signal) throws ReflectiveOperationException {
-        return (int) signals().getMethod("getNumber").invoke(named(signal));
+        return (int) signalClass().getMethod("getNumber").invoke(newSignal(signal));
     }
 
-    private static Object ignoring() throws ReflectiveOperationException {
+    private static Object ignoreHandler() throws ReflectiveOperationException {
         return Class.forName("sun.misc.SignalHandler").getField("SIG_IGN").get(null);
     }
 

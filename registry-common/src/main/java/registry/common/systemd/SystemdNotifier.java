@@ -79,13 +79,13 @@ public final class SystemdNotifier {
     }
 
     /** Returns whether systemd expects notifications. */
-    public boolean isOn() {
+    public boolean isEnabled() {
         return address.length > 0;
     }
 
     /** Returns the watchdog timeout, or zero if the watchdog is disabled. */
     public Duration watchdog() {
-        return isOn() ? Duration.ofNanos(watchdogNanos) : Duration.ZERO;
+        return isEnabled() ? Duration.ofNanos(watchdogNanos) : Duration.ZERO;
     }
 
     /**
@@ -139,9 +139,9 @@ public final class SystemdNotifier {
         try (Arena arena = Arena.ofConfined()) {
             int descriptor =
                     (int) Functions.SOCKET.invokeExact(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-            MemorySegment to = arena.allocate(PATH_OFFSET + MAX_PATH);
-            to.set(JAVA_SHORT, 0, (short) AF_UNIX);
-            MemorySegment.copy(address, 0, to, JAVA_BYTE, PATH_OFFSET, address.length);
+            MemorySegment socketAddress = arena.allocate(PATH_OFFSET + MAX_PATH);
+            socketAddress.set(JAVA_SHORT, 0, (short) AF_UNIX);
+            MemorySegment.copy(address, 0, socketAddress, JAVA_BYTE, PATH_OFFSET, address.length);
             byte[] text = message.getBytes(StandardCharsets.UTF_8);
             MemorySegment body = arena.allocateFrom(JAVA_BYTE, text);
             // The length of a path includes its terminating zero. An abstract name has no
@@ -150,7 +150,7 @@ public final class SystemdNotifier {
             long sent =
                     (long)
                             Functions.SENDTO.invokeExact(
-                                    descriptor, body, (long) text.length, 0, to, length);
+                                    descriptor, body, (long) text.length, 0, socketAddress, length);
             int closed = (int) Functions.CLOSE.invokeExact(descriptor);
             return sent >= 0 && closed == 0;
         } catch (Throwable e) {

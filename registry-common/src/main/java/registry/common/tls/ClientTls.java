@@ -38,13 +38,13 @@ public final class ClientTls {
                     "",
                     new Options("ca_file", "cert_file", "key_file", "the server name"));
 
-    public static final ClientTls ANY_PEER =
+    public static final ClientTls INSECURE =
             new ClientTls(TlsFiles.NONE, false, "", DEFAULT.options);
 
     private final TlsFiles files;
 
     /** The configured files, with the system's CAs if no CA is configured. */
-    private final TlsFiles complete;
+    private final TlsFiles effectiveFiles;
 
     private final boolean verify;
     private final String serverName;
@@ -68,7 +68,7 @@ public final class ClientTls {
      */
     public ClientTls(TlsFiles files, boolean verify, String serverName, Options options) {
         this.files = files;
-        this.complete = verify ? files.orSystem() : files;
+        this.effectiveFiles = verify ? files.orSystemCas() : files;
         this.verify = verify;
         this.serverName = serverName;
         this.options = options;
@@ -79,7 +79,7 @@ public final class ClientTls {
      *
      * @throws IOException if a TLS file is invalid; the message is suitable for the user
      */
-    public SSLSocket over(Socket plain, String host) throws IOException {
+    public SSLSocket wrap(Socket plain, String host) throws IOException {
         SSLContext context = load().context();
         var socket =
                 (SSLSocket)
@@ -108,7 +108,7 @@ public final class ClientTls {
     public TlsFiles.Loaded load() throws IOException {
         List<Optional<FileTime>> version =
                 Stream.of(
-                                Optional.ofNullable(complete.ca()),
+                                Optional.ofNullable(effectiveFiles.ca()),
                                 Optional.ofNullable(files.certificate()),
                                 Optional.ofNullable(files.key()))
                         .map(file -> file.flatMap(ClientTls::lastModified))
@@ -119,7 +119,8 @@ public final class ClientTls {
         }
         TlsFiles.Loaded loaded;
         try {
-            loaded = complete.load(verify ? TlsFiles.Trust.CA_OR_RUNTIME : TlsFiles.Trust.ANY);
+            loaded =
+                    effectiveFiles.load(verify ? TlsFiles.Trust.CA_OR_RUNTIME : TlsFiles.Trust.ANY);
         } catch (IOException e) {
             if (last == null) {
                 throw e;
@@ -142,7 +143,7 @@ public final class ClientTls {
      * Records that an agent has responded, so that later connection failures are not blamed on the
      * client certificate.
      */
-    public void accepted() {
+    public void markAccepted() {
         accepted = true;
     }
 
@@ -151,18 +152,18 @@ public final class ClientTls {
      * timing, a rejected client sees either an alert or a closed connection, during or after the
      * handshake.
      */
-    public IOException explained(IOException failure, URI agent) {
-        String why = why(failure, agent);
-        return why == null ? failure : new SSLException(why, failure);
+    public IOException explain(IOException failure, URI agent) {
+        String diagnosis = diagnose(failure, agent);
+        return diagnosis == null ? failure : new SSLException(diagnosis, failure);
     }
 
     /**
      * Returns why the agent's certificate failed verification, or null if that is not the cause of
      * the failure.
      */
-    private @Nullable String unverified(IOException failure, URI agent) {
+    private @Nullable String verificationError(IOException failure, URI agent) {
         String host = serverName.isEmpty() ? GoUrl.parse(agent.toString()).host() : serverName;
-        String unverified = null;
+        String error = null;
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             switch (cause) {
                 case CertificateExpiredException e -> {
@@ -172,23 +173,23 @@ public final class ClientTls {
                 case CertificateNotYetValidException e -> {
                     return "x509: certificate is not yet valid: " + e.getMessage();
                 }
-                case CertPathBuilderException e -> unverified = unknownAuthority();
-                case CertPathValidatorException e -> unverified = unknownAuthority();
+                case CertPathBuilderException e -> error = unknownAuthority();
+                case CertPathValidatorException e -> error = unknownAuthority();
                 case CertificateException e ->
-                        unverified =
+                        error =
                                 ("x509: certificate is not valid for %s: %s; use an address that the "
                                                 + "certificate lists, or set %s")
                                         .formatted(host, e.getMessage(), options.serverName);
                 default -> {}
             }
         }
-        return unverified;
+        return error;
     }
 
-    private @Nullable String why(IOException failure, URI agent) {
-        String unverified = unverified(failure, agent);
-        if (unverified != null) {
-            return unverified;
+    private @Nullable String diagnose(IOException failure, URI agent) {
+        String error = verificationError(failure, agent);
+        if (error != null) {
+            return error;
         }
         String message = String.valueOf(failure.getMessage());
         if (message.contains("Unsupported or unrecognized SSL message")) {
@@ -198,21 +199,22 @@ public final class ClientTls {
         if (message.contains("handshake_failure") || message.contains("protocol_version")) {
             return "tls: handshake failure: the agent has no certificate, or no TLS version or cipher suite in common with this client";
         }
-        boolean unreached =
+        boolean unreachable =
                 failure instanceof ConnectException
                         || failure instanceof UnknownHostException
                         || failure instanceof SocketTimeoutException;
-        boolean refused = message.contains("fatal alert");
-        if (unreached || accepted && !refused) {
+        boolean rejected = message.contains("fatal alert");
+        if (unreachable || accepted && !rejected) {
             return null;
         }
         Current last = current;
-        Optional<String> fault = last == null ? Optional.empty() : last.loaded.fault(Instant.now());
-        if (fault.isPresent()) {
-            return fault.get();
+        Optional<String> validityError =
+                last == null ? Optional.empty() : last.loaded.validityError(Instant.now());
+        if (validityError.isPresent()) {
+            return validityError.get();
         }
         TlsFile certificate = files.certificate();
-        if (refused) {
+        if (rejected) {
             return certificate == null
                     ? "tls: the agent requires a client certificate: set %s and %s (%s)"
                             .formatted(options.certificate, options.key, message)

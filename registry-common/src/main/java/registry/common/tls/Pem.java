@@ -40,7 +40,7 @@ final class Pem {
                     "-----BEGIN (|X509 )CERTIFICATE-----([^-]+)-----END \\1CERTIFICATE-----");
 
     /** The start of a PKCS#8 key: version 0 and the algorithm identifier rsaEncryption. */
-    private static final byte[] RSA_HEAD =
+    private static final byte[] RSA_PKCS8_PREFIX =
             HexFormat.of().parseHex("020100300d06092a864886f70d0101010500");
 
     private static final int SEQUENCE = 0x30;
@@ -88,13 +88,16 @@ final class Pem {
             throw new IOException(name + ": " + file + ": no PEM-encoded private key found");
         }
         // The PKCS#1 and SEC 1 formats mark an encrypted key with a Proc-Type header.
-        boolean isLocked = pem.group(2).contains("4,ENCRYPTED");
+        boolean isEncrypted = pem.group(2).contains("4,ENCRYPTED");
         try {
-            byte[] der = Base64.getMimeDecoder().decode(isLocked ? "" : pem.group(2));
-            return switch (isLocked ? "ENCRYPTED " : pem.group(1)) {
-                case "RSA " -> decoded("RSA", tagged(SEQUENCE, RSA_HEAD, tagged(OCTETS, der)));
+            byte[] der = Base64.getMimeDecoder().decode(isEncrypted ? "" : pem.group(2));
+            return switch (isEncrypted ? "ENCRYPTED " : pem.group(1)) {
+                case "RSA " ->
+                        decode(
+                                "RSA",
+                                derElement(SEQUENCE, RSA_PKCS8_PREFIX, derElement(OCTETS, der)));
                 case "EC " -> ec(der);
-                case "" -> plain(der);
+                case "" -> pkcs8(der);
                 default ->
                         throw new IOException(
                                 name + ": " + file + ": password-protected keys are not supported");
@@ -106,19 +109,18 @@ final class Pem {
         }
     }
 
-    private static PrivateKey plain(byte[] der) throws GeneralSecurityException {
+    private static PrivateKey pkcs8(byte[] der) throws GeneralSecurityException {
         for (String algorithm : List.of("EC", "RSA")) {
             try {
-                return decoded(algorithm, der);
+                return decode(algorithm, der);
             } catch (GeneralSecurityException another) {
                 // Try the next algorithm.
             }
         }
-        return decoded("EdDSA", der);
+        return decode("EdDSA", der);
     }
 
-    private static PrivateKey decoded(String algorithm, byte[] der)
-            throws GeneralSecurityException {
+    private static PrivateKey decode(String algorithm, byte[] der) throws GeneralSecurityException {
         return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(der));
     }
 
@@ -127,29 +129,29 @@ final class Pem {
      * identifies the curve, because the JDK supports one curve per length.
      */
     private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
-        int at = der[1] < 0 ? 7 : 6;
-        int length = der[at];
+        int offset = der[1] < 0 ? 7 : 6;
+        int length = der[offset];
         int bits = Math.min(521, length * 8);
         var curve = AlgorithmParameters.getInstance("EC");
         curve.init(new ECGenParameterSpec("secp" + bits + "r1"));
         return KeyFactory.getInstance("EC")
                 .generatePrivate(
                         new ECPrivateKeySpec(
-                                new BigInteger(1, der, at + 1, length),
+                                new BigInteger(1, der, offset + 1, length),
                                 curve.getParameterSpec(ECParameterSpec.class)));
     }
 
-    private static byte[] tagged(int tag, byte[]... parts) {
+    private static byte[] derElement(int tag, byte[]... parts) {
         int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
         byte[] out = new byte[length + 4];
         out[0] = (byte) tag;
         out[1] = (byte) 0x82;
         out[2] = (byte) (length >> 8);
         out[3] = (byte) length;
-        int at = 4;
+        int offset = 4;
         for (byte[] part : parts) {
-            System.arraycopy(part, 0, out, at, part.length);
-            at += part.length;
+            System.arraycopy(part, 0, out, offset, part.length);
+            offset += part.length;
         }
         return out;
     }

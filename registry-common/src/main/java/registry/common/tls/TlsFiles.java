@@ -37,7 +37,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     public static final TlsFiles NONE = new TlsFiles(null, null, null);
 
     /** The locations of the system's CA bundle on Debian, Red Hat and SUSE. */
-    private static final List<String> SYSTEM =
+    private static final List<String> SYSTEM_CA_BUNDLES =
             List.of(
                     "/etc/ssl/certs/ca-certificates.crt",
                     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -74,11 +74,11 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
          * @throws IOException if a file is invalid, or if an expired certificate would replace an
          *     unexpired one
          */
-        public Loaded renewed(TlsFiles files, Trust trust) throws IOException {
+        public Loaded reload(TlsFiles files, Trust trust) throws IOException {
             Loaded next = files.load(trust);
             Instant now = Instant.now();
             if (next.hasExpired(now) && !hasExpired(now)) {
-                throw new IOException(next.fault(now).orElseThrow());
+                throw new IOException(next.validityError(now).orElseThrow());
             }
             return next;
         }
@@ -91,17 +91,17 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
          * Returns why the local certificate is invalid at the given time, or an empty result if it
          * is valid.
          */
-        public Optional<String> fault(Instant now) {
+        public Optional<String> validityError(Instant now) {
             if (certificate == null) {
                 return Optional.empty();
             }
-            Instant begin = certificate.getNotBefore().toInstant();
+            Instant notBefore = certificate.getNotBefore().toInstant();
             if (hasExpired(now)) {
-                Instant end = certificate.getNotAfter().toInstant();
-                return Optional.of(file + ": the certificate expired at " + end);
+                Instant notAfter = certificate.getNotAfter().toInstant();
+                return Optional.of(file + ": the certificate expired at " + notAfter);
             }
-            return now.isBefore(begin)
-                    ? Optional.of(file + ": the certificate is not valid before " + begin)
+            return now.isBefore(notBefore)
+                    ? Optional.of(file + ": the certificate is not valid before " + notBefore)
                     : Optional.empty();
         }
     }
@@ -110,14 +110,14 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      * Returns these files with the system's CAs if no CA is configured. The search order is that of
      * Go programs.
      */
-    TlsFiles orSystem() {
+    TlsFiles orSystemCas() {
         return ca != null
                 ? this
                 : Stream.concat(
                                 Stream.of("SSL_CERT_FILE", "SSL_CERT_DIR")
                                         .map(System::getenv)
                                         .filter(path -> path != null && !path.isEmpty()),
-                                SYSTEM.stream())
+                                SYSTEM_CA_BUNDLES.stream())
                         .map(Path::of)
                         .filter(Files::isReadable)
                         .findFirst()
@@ -142,7 +142,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             KeyManager[] keys = null;
             if (certificate != null && key != null) {
                 KeyStore store = emptyStore();
-                store.setEntry("own", own(certificate, key), new PasswordProtection(NO_PASSWORD));
+                store.setEntry(
+                        "own", loadKeyPair(certificate, key), new PasswordProtection(NO_PASSWORD));
                 chain = store.getCertificateChain("own");
                 var managers =
                         KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
@@ -173,11 +174,11 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      *
      * @throws IOException if a file is invalid or the key does not match the certificate
      */
-    public static PrivateKeyEntry own(TlsFile certificate, TlsFile key)
+    public static PrivateKeyEntry loadKeyPair(TlsFile certificate, TlsFile key)
             throws IOException, GeneralSecurityException {
         List<X509Certificate> chain = Pem.certificates(certificate.option(), certificate.path());
         PrivateKey privateKey = Pem.key(key.option(), key.path());
-        if (!belongTogether(privateKey, chain.getFirst())) {
+        if (!keyMatches(privateKey, chain.getFirst())) {
             throw new IOException(
                     key + ": the key does not match the certificate in " + certificate);
         }
@@ -190,7 +191,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         return store;
     }
 
-    private static boolean belongTogether(PrivateKey key, X509Certificate certificate)
+    private static boolean keyMatches(PrivateKey key, X509Certificate certificate)
             throws GeneralSecurityException {
         if (!key.getAlgorithm().equals(certificate.getPublicKey().getAlgorithm())) {
             return false;

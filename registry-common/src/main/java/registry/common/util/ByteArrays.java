@@ -14,20 +14,20 @@ public final class ByteArrays {
      * are UTF-8 with a one-byte length prefix. Byte arrays are copied without a prefix.
      */
     public static byte[] of(Object... parts) {
-        byte[][] all = new byte[parts.length][];
+        byte[][] encoded = new byte[parts.length][];
         int length = 0;
-        for (int at = 0; at < parts.length; at++) {
-            all[at] = part(parts[at]);
-            length += all[at].length;
+        for (int i = 0; i < parts.length; i++) {
+            encoded[i] = encode(parts[i]);
+            length += encoded[i].length;
         }
         ByteBuffer out = ByteBuffer.allocate(length);
-        for (byte[] part : all) {
+        for (byte[] part : encoded) {
             out.put(part);
         }
         return out.array();
     }
 
-    private static byte[] part(Object part) {
+    private static byte[] encode(Object part) {
         if (part instanceof byte[] bytes) {
             return bytes;
         }
@@ -50,14 +50,14 @@ public final class ByteArrays {
     }
 
     /** Reads a string with a one-byte length prefix. */
-    public static String text(ByteBuffer in) {
+    public static String readString(ByteBuffer in) {
         byte[] text = new byte[Byte.toUnsignedInt(in.get())];
         in.get(text);
         return new String(text, StandardCharsets.UTF_8);
     }
 
     /** Reads all remaining bytes. */
-    public static byte[] rest(ByteBuffer in) {
+    public static byte[] readRemaining(ByteBuffer in) {
         byte[] rest = new byte[in.remaining()];
         in.get(rest);
         return rest;

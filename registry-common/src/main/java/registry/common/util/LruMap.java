@@ -6,15 +6,15 @@ import java.util.Map;
 /** A map with a maximum size that evicts the least recently used entry. It is not thread-safe. */
 public final class LruMap<K, V> extends LinkedHashMap<K, V> {
     private static final long serialVersionUID = 1L;
-    private final int most;
+    private final int maxSize;
 
-    public LruMap(int most) {
+    public LruMap(int maxSize) {
         super(16, 0.75f, true);
-        this.most = most;
+        this.maxSize = maxSize;
     }
 
     @Override
     protected boolean removeEldestEntry(Map.Entry<K, V> eldest) {
-        return size() > most;
+        return size() > maxSize;
     }
 }

@@ -12,7 +12,7 @@ public final class Sha256 {
     private Sha256() {}
 
     /** Returns a new digest. */
-    public static MessageDigest start() {
+    public static MessageDigest newDigest() {
         try {
             return MessageDigest.getInstance("SHA-256");
         } catch (NoSuchAlgorithmException e) {
@@ -22,6 +22,6 @@ public final class Sha256 {
 
     /** Returns the first {@code length} bytes of the content's digest in hexadecimal. */
     public static String hex(byte[] content, int length) {
-        return HexFormat.of().formatHex(start().digest(content), 0, length);
+        return HexFormat.of().formatHex(newDigest().digest(content), 0, length);
     }
 }

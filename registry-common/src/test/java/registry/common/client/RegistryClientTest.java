@@ -110,7 +110,7 @@ final class RegistryClientTest {
         try (var client =
                 new RegistryClient(
                         URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
-            RegistryClient.Answer answer = client.put("/v1/acl", "me".getBytes(UTF_8), PATIENCE);
+            RegistryClient.Response answer = client.put("/v1/acl", "me".getBytes(UTF_8), PATIENCE);
             assertThat(answer.status()).isEqualTo(401);
             assertThat(answer.text()).isEqualTo("no: me");
         } finally {

@@ -15,40 +15,40 @@ class ClientQuotaTest {
 
     @Test
     void oneClientLeavesRoomForOthers() {
-        ClientQuota.Permit two = limit.tryTake(ONE, 2);
-        assertThat(limit.tryTake(ONE, 2)).as("more than each may have").isNull();
-        assertThat(limit.tryTake(ONE, 1)).isNotNull();
-        assertThat(limit.tryTake(OTHER, 2)).as("more than all may have").isNull();
-        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
+        ClientQuota.Permit two = limit.tryAcquire(ONE, 2);
+        assertThat(limit.tryAcquire(ONE, 2)).as("more than each may have").isNull();
+        assertThat(limit.tryAcquire(ONE, 1)).isNotNull();
+        assertThat(limit.tryAcquire(OTHER, 2)).as("more than all may have").isNull();
+        assertThat(limit.tryAcquire(OTHER, 1)).isNotNull();
         two.close();
         two.close();
-        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
-        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
-        assertThat(limit.tryTake(OTHER, 1)).isNull();
+        assertThat(limit.tryAcquire(OTHER, 1)).isNotNull();
+        assertThat(limit.tryAcquire(OTHER, 1)).isNotNull();
+        assertThat(limit.tryAcquire(OTHER, 1)).isNull();
     }
 
     @Test
     void whoWantsMoreThanEachMayHaveGetsAllOfThat() {
-        assertThat(limit.tryTake(ONE, 100)).isNotNull();
-        assertThat(limit.tryTake(ONE, 1)).isNull();
-        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
+        assertThat(limit.tryAcquire(ONE, 100)).isNotNull();
+        assertThat(limit.tryAcquire(ONE, 1)).isNull();
+        assertThat(limit.tryAcquire(OTHER, 1)).isNotNull();
     }
 
     @Test
     void whoWaitsGoesOnWhenOthersHaveEnded() throws Exception {
-        ClientQuota.Permit first = limit.take(ONE, 3);
-        var next = new FutureTask<>(() -> limit.take(ONE, 1));
+        ClientQuota.Permit first = limit.acquire(ONE, 3);
+        var next = new FutureTask<>(() -> limit.acquire(ONE, 1));
         Thread waiter = Thread.ofPlatform().start(next);
         await().until(() -> waiter.getState() == Thread.State.TIMED_WAITING);
         first.close();
         next.get().close();
-        assertThat(limit.tryTake(ONE, 3)).isNotNull();
+        assertThat(limit.tryAcquire(ONE, 3)).isNotNull();
     }
 
     @Test
     void aNetworkOfIpv6IsOneClient() {
-        assertThat(limit.tryTake(InetAddress.ofLiteral("2001:db8::1:0"), 3)).isNotNull();
-        assertThat(limit.tryTake(InetAddress.ofLiteral("2001:db8::2:0"), 1)).isNull();
-        assertThat(limit.tryTake(InetAddress.ofLiteral("2001:db8:0:1::"), 1)).isNotNull();
+        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8::1:0"), 3)).isNotNull();
+        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), 1)).isNull();
+        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), 1)).isNotNull();
     }
 }

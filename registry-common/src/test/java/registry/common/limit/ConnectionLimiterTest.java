@@ -16,31 +16,31 @@ class ConnectionLimiterTest {
 
     @Test
     void whoHasTheMostLosesItsOldestPlace() {
-        assertThat(limit.take(ONE, "a")).isTrue();
-        assertThat(limit.take(ONE, "b")).isTrue();
-        assertThat(limit.take(ONE, "c")).isTrue();
-        assertThat(limit.take(ONE, "d")).as("more than each may have").isFalse();
-        assertThat(limit.take(OTHER, "e")).isTrue();
+        assertThat(limit.tryAcquire(ONE, "a")).isTrue();
+        assertThat(limit.tryAcquire(ONE, "b")).isTrue();
+        assertThat(limit.tryAcquire(ONE, "c")).isTrue();
+        assertThat(limit.tryAcquire(ONE, "d")).as("more than each may have").isFalse();
+        assertThat(limit.tryAcquire(OTHER, "e")).isTrue();
         assertThat(ended).isEmpty();
 
-        limit.use(ONE, "a");
-        limit.use(ONE, "none");
-        assertThat(limit.take(OTHER, "f")).isTrue();
+        limit.touch(ONE, "a");
+        limit.touch(ONE, "none");
+        assertThat(limit.tryAcquire(OTHER, "f")).isTrue();
         assertThat(ended).containsExactly("b");
 
-        limit.leave(ONE, "b");
-        limit.leave(ONE, "a");
-        limit.leave(ONE, "a");
-        assertThat(limit.take(OTHER, "g")).isTrue();
+        limit.release(ONE, "b");
+        limit.release(ONE, "a");
+        limit.release(ONE, "a");
+        assertThat(limit.tryAcquire(OTHER, "g")).isTrue();
         assertThat(ended).containsExactly("b");
     }
 
     @Test
     void aNetworkOfIpv6IsOneClient() {
         for (int n = 0; n < 3; n++) {
-            limit.take(InetAddress.ofLiteral("2001:db8::1:" + n), "host" + n);
+            limit.tryAcquire(InetAddress.ofLiteral("2001:db8::1:" + n), "host" + n);
         }
-        assertThat(limit.take(InetAddress.ofLiteral("2001:db8::2:0"), "same")).isFalse();
-        assertThat(limit.take(InetAddress.ofLiteral("2001:db8:0:1::"), "next")).isTrue();
+        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), "same")).isFalse();
+        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), "next")).isTrue();
     }
 }

@@ -18,7 +18,7 @@ class HeapMonitorTest {
             new HeapMonitor(
                     160,
                     () -> used + 10,
-                    () -> new HeapMonitor.Old(used, collected),
+                    () -> new HeapMonitor.OldGenUsage(used, collected),
                     () -> {
                         collections++;
                         used = live;

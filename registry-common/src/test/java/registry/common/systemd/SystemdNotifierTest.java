@@ -54,7 +54,7 @@ class SystemdNotifierTest {
     @Test
     void withoutSystemdNothingHappens() {
         var none = notifier(Map.of("WATCHDOG_USEC", "30000"));
-        assertThat(none.isOn()).isFalse();
+        assertThat(none.isEnabled()).isFalse();
         assertThat(none.watchdog()).isZero();
         none.alive();
         none.stopping();

@@ -96,8 +96,8 @@ public final class CatalogWatches implements AutoCloseable {
         var query = new UrlQuery();
         service.tags().forEach(tag -> query.add("tag", tag));
         service.nodeMeta().forEach((key, value) -> query.add("node-meta", key + ":" + value));
-        query.addGiven("filter", Objects.requireNonNullElse(service.filter(), ""));
-        query.addGiven("dc", Objects.requireNonNullElse(service.datacenter(), ""));
+        query.addIfNotEmpty("filter", Objects.requireNonNullElse(service.filter(), ""));
+        query.addIfNotEmpty("dc", Objects.requireNonNullElse(service.datacenter(), ""));
         if (service.singleWriter()) {
             query.add("passing-index", "1");
         }

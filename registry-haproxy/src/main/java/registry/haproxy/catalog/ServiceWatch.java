@@ -150,7 +150,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 index == 0
                         ? REQUEST_TIMEOUT
                         : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
-        RegistryClient.Answer response;
+        RegistryClient.Response response;
         try {
             response = client.get(target, timeout);
         } catch (SocketTimeoutException e) {
@@ -227,7 +227,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 Map.of("Resource", "service", "Access", "read", "Segment", service.service()));
         byte[] body =
                 Json.write(permissions.stream().distinct().limit(MAX_PERMISSION_CHECKS).toList());
-        RegistryClient.Answer response =
+        RegistryClient.Response response =
                 client.send("POST", "/v1/internal/acl/authorize", body, REQUEST_TIMEOUT);
         // The agent responds with 401 if ACLs are disabled.
         return response.status() == 401

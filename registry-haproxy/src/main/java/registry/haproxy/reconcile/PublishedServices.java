@@ -162,7 +162,7 @@ public final class PublishedServices implements Runnable {
         List<RegistryClient> all = agents.get();
         try {
             String path = "/v1/catalog/services?wait=5s&index=" + index;
-            RegistryClient.Answer response =
+            RegistryClient.Response response =
                     all.get(agentIndex % all.size()).get(path, REQUEST_TIMEOUT);
             if (!response.isOk()) {
                 throw new IOException("status " + response.status() + ": " + response.text());

@@ -212,7 +212,7 @@ public final class ReportPublisher implements Runnable {
 
     private byte[] put(RegistryClient agent, String path, byte[] body)
             throws IOException, InterruptedException {
-        RegistryClient.Answer response = agent.put(path, body, REQUEST_TIMEOUT);
+        RegistryClient.Response response = agent.put(path, body, REQUEST_TIMEOUT);
         if (!response.isOk()) {
             session = response.status() == 404 ? "" : session;
             throw new IOException("status " + response.status() + ": " + response.text().strip());

@@ -58,7 +58,8 @@ public final class StatusServer implements AutoCloseable {
      */
     private static boolean isDnsRebinding(Headers headers) {
         String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");
-        return BrowserDetector.sent(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
+        return BrowserDetector.isBrowser(headers::getFirst)
+                && !host.matches("[^.]*|[0-9.]+|\\[.*]");
     }
 
     private record Response(int status, String type, String text) {}

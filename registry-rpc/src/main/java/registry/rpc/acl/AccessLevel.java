@@ -12,8 +12,8 @@ public enum AccessLevel {
     LIST,
     WRITE;
 
-    public static Optional<AccessLevel> of(String word) {
-        return Arrays.stream(values()).filter(each -> each.toString().equals(word)).findFirst();
+    public static Optional<AccessLevel> of(String name) {
+        return Arrays.stream(values()).filter(level -> level.toString().equals(name)).findFirst();
     }
 
     boolean includes(AccessLevel other) {

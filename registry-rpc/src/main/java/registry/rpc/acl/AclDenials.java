@@ -15,14 +15,15 @@ import registry.common.util.BoundedCache;
 public final class AclDenials {
     private static final Logger log = LoggerFactory.getLogger(AclDenials.class);
 
-    private record Missing(String accessor, Permission right, boolean below) {}
+    private record MissingPermission(String accessor, Permission permission, boolean prefix) {}
 
-    private record Seen(long count, long nanos) {}
+    private record Occurrences(long count, long nanos) {}
 
     /** The length to which names are truncated. A truncated name is recorded as a prefix. */
     private static final int MAX_NAME_LENGTH = 512;
 
-    private static final BoundedCache<Missing, Seen> COUNTS = new BoundedCache<>(8 << 20);
+    private static final BoundedCache<MissingPermission, Occurrences> COUNTS =
+            new BoundedCache<>(8 << 20);
 
     private AclDenials() {}
 
@@ -34,7 +35,7 @@ public final class AclDenials {
      * @param count the number of requests, excluding those served from a cache
      * @param secondsAgo the time since the latest request
      */
-    public record Refusal(
+    public record Denial(
             String accessorId,
             String permission,
             String name,
@@ -49,51 +50,51 @@ public final class AclDenials {
      * @param prefix whether the permission is required for all names that start with its name
      * @param denied whether the request was actually denied
      */
-    static void note(String accessor, Permission right, boolean below, boolean refused) {
-        String name = Strings.truncate(right.name(), MAX_NAME_LENGTH);
+    static void record(String accessor, Permission permission, boolean prefix, boolean denied) {
+        String name = Strings.truncate(permission.name(), MAX_NAME_LENGTH);
         var missing =
-                new Missing(
+                new MissingPermission(
                         accessor,
-                        new Permission(right.resource(), right.access(), name),
-                        below || name.length() < right.name().length());
+                        new Permission(permission.resource(), permission.access(), name),
+                        prefix || name.length() < permission.name().length());
         boolean first;
         synchronized (COUNTS) {
-            Seen before = COUNTS.get(missing);
+            Occurrences before = COUNTS.get(missing);
             first = before == null;
-            var seen = new Seen(before == null ? 1 : before.count() + 1, System.nanoTime());
+            var seen = new Occurrences(before == null ? 1 : before.count() + 1, System.nanoTime());
             COUNTS.put(missing, seen, Strings.heapBytes(accessor) + Strings.heapBytes(name));
         }
-        if (first && !refused) {
+        if (first && !denied) {
             log.warn(
                     "request would be denied by ACLs: accessor={} permission={} rule={}",
                     accessor,
-                    missing.right(),
+                    missing.permission(),
                     rule(missing));
         }
     }
 
-    private static Rule rule(Missing missing) {
-        Permission right = missing.right();
-        boolean prefix = missing.below() || !right.resource().isNamed();
-        return new Rule(right.resource(), prefix, right.name(), right.access());
+    private static Rule rule(MissingPermission missing) {
+        Permission permission = missing.permission();
+        boolean prefix = missing.prefix() || !permission.resource().isNamed();
+        return new Rule(permission.resource(), prefix, permission.name(), permission.access());
     }
 
     /** Returns all recorded denials, most frequent first. */
-    public static List<Refusal> all() {
+    public static List<Denial> all() {
         long now = System.nanoTime();
         return COUNTS.toMap().entrySet().stream()
                 .map(entry -> {
-                    Missing missing = entry.getKey();
-                    Permission right = missing.right();
-                    return new Refusal(
+                    MissingPermission missing = entry.getKey();
+                    Permission permission = missing.permission();
+                    return new Denial(
                             missing.accessor(),
-                            right.resource() + ":" + right.access(),
-                            right.name(),
+                            permission.resource() + ":" + permission.access(),
+                            permission.name(),
                             rule(missing).toString(),
                             entry.getValue().count(),
                             TimeUnit.NANOSECONDS.toSeconds(now - entry.getValue().nanos()));
                 })
-                .sorted(Comparator.comparingLong(Refusal::count).reversed())
+                .sorted(Comparator.comparingLong(Denial::count).reversed())
                 .toList();
     }
 }

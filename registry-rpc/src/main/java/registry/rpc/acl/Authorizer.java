@@ -18,8 +18,8 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     /** The authorizer that is used when ACLs are disabled. */
     public static final Authorizer ALLOW_ALL = new Authorizer(ANONYMOUS, CompiledPolicy.ALL);
 
-    public boolean allows(Permission right) {
-        return rules.allow(right);
+    public boolean allows(Permission permission) {
+        return rules.allows(permission);
     }
 
     /**
@@ -27,8 +27,8 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
      *
      * @throws ApiException {@code FORBIDDEN} if the permission is missing; the message names it
      */
-    public void require(Permission right) {
-        require(right, right.name());
+    public void require(Permission permission) {
+        require(permission, permission.name());
     }
 
     /**
@@ -38,10 +38,12 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
      *     may not read the object's name.
      * @throws ApiException {@code FORBIDDEN} if the permission is missing
      */
-    public void require(Permission right, String asked) {
-        if (!allows(right)) {
-            boolean known = rules.grant(Permission.read(right.resource(), right.name()));
-            throw lacks(right, known ? right.name() : asked, false);
+    public void require(Permission permission, String requestedName) {
+        if (!allows(permission)) {
+            boolean mayReadName =
+                    rules.grants(Permission.read(permission.resource(), permission.name()));
+            throw permissionDenied(
+                    permission, mayReadName ? permission.name() : requestedName, false);
         }
     }
 
@@ -51,9 +53,9 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
      * @param requestedName see {@link #require(Permission, String)}
      * @throws ApiException {@code FORBIDDEN} if both are missing; the message names the first
      */
-    public void requireEither(Permission right, Permission other, String asked) {
-        if (!rules.grant(right) && !rules.grant(other)) {
-            require(right, asked);
+    public void requireEither(Permission permission, Permission other, String requestedName) {
+        if (!rules.grants(permission) && !rules.grants(other)) {
+            require(permission, requestedName);
         }
     }
 
@@ -62,8 +64,8 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
      *
      * @throws ApiException {@code FORBIDDEN} if the permission is missing for any such name
      */
-    public void requireBelow(Permission right) {
-        requireBelow(right, right.name());
+    public void requirePrefix(Permission permission) {
+        requirePrefix(permission, permission.name());
     }
 
     /**
@@ -72,21 +74,21 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
      * @param requestedName the name to use in the error message
      * @throws ApiException {@code FORBIDDEN} if the permission is missing for any such name
      */
-    public void requireBelow(Permission right, String asked) {
-        if (!rules.allowBelow(right)) {
-            throw lacks(right, asked, true);
+    public void requirePrefix(Permission permission, String requestedName) {
+        if (!rules.allowsPrefix(permission)) {
+            throw permissionDenied(permission, requestedName, true);
         }
     }
 
-    private ApiException lacks(Permission missing, String name, boolean below) {
-        AclDenials.note(accessor, missing, below, true);
-        var right = new Permission(missing.resource(), missing.access(), name);
+    private ApiException permissionDenied(Permission missing, String name, boolean prefix) {
+        AclDenials.record(accessor, missing, prefix, true);
+        var permission = new Permission(missing.resource(), missing.access(), name);
         String text =
                 accessor.equals(ANONYMOUS)
                         ? "anonymous token lacks permission %s. The anonymous token is used implicitly when a request does not specify a token."
-                                .formatted(right)
+                                .formatted(permission)
                         : "token with AccessorID '%s' lacks permission %s"
-                                .formatted(accessor, right);
+                                .formatted(accessor, permission);
         return new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied: " + text);
     }
 }

@@ -25,25 +25,26 @@ public final class CompiledPolicy {
     public static final CompiledPolicy ALL = of(EVERYTHING, false);
 
     /** The rules of each resource, indexed by its ordinal. */
-    private final List<Names> resources;
+    private final List<ResourceRules> resources;
 
     /**
      * The accessor ID under which missing permissions are recorded instead of enforced, or an empty
      * string if they are enforced.
      */
-    private final String warned;
+    private final String warnModeAccessor;
 
     /** The cached hash code, or 0 if it has not been computed. */
     private int hash;
 
-    private CompiledPolicy(Collection<Rule> rules, AccessLevel otherwise, String warned) {
-        this.warned = warned;
-        resources = Arrays.stream(Resource.values()).map(resource -> new Names()).toList();
-        rules.forEach(rule -> names(rule.resource()).add(rule));
+    private CompiledPolicy(
+            Collection<Rule> rules, AccessLevel defaultAccess, String warnModeAccessor) {
+        this.warnModeAccessor = warnModeAccessor;
+        resources = Arrays.stream(Resource.values()).map(resource -> new ResourceRules()).toList();
+        rules.forEach(rule -> rulesFor(rule.resource()).add(rule));
         for (Resource resource : Resource.values()) {
             // Managing ACLs always requires an explicit rule, even if the default policy is allow.
-            AccessLevel access = resource == Resource.ACL ? AccessLevel.DENY : otherwise;
-            names(resource).prefixes().putIfAbsent("", new Rule(resource, true, "", access));
+            AccessLevel access = resource == Resource.ACL ? AccessLevel.DENY : defaultAccess;
+            rulesFor(resource).prefixes().putIfAbsent("", new Rule(resource, true, "", access));
         }
     }
 
@@ -53,74 +54,74 @@ public final class CompiledPolicy {
      * @param allowByDefault whether to allow access that no rule covers, except to the {@code acl}
      *     resource
      */
-    public static CompiledPolicy of(Collection<Rule> rules, boolean allowed) {
-        return new CompiledPolicy(rules, allowed ? AccessLevel.WRITE : AccessLevel.DENY, "");
+    public static CompiledPolicy of(Collection<Rule> rules, boolean allowByDefault) {
+        return new CompiledPolicy(rules, allowByDefault ? AccessLevel.WRITE : AccessLevel.DENY, "");
     }
 
-    static CompiledPolicy of(ResolvedToken grant) {
+    static CompiledPolicy of(ResolvedToken token) {
         List<Rule> rules =
-                grant.policies().stream()
+                token.policies().stream()
                         .flatMap(text -> Rule.parse(text, name -> {}).stream())
                         .toList();
-        return switch (grant.defaultPolicy()) {
+        return switch (token.defaultPolicy()) {
             case ALLOW -> of(rules, true);
             case DENY -> of(rules, false);
             case WARN -> {
                 CompiledPolicy enforced = of(rules, false);
                 yield enforced.equals(ALL)
                         ? ALL
-                        : new CompiledPolicy(rules, AccessLevel.DENY, grant.accessorId());
+                        : new CompiledPolicy(rules, AccessLevel.DENY, token.accessorId());
             }
         };
     }
 
-    private Names names(Resource resource) {
+    private ResourceRules rulesFor(Resource resource) {
         return resources.get(resource.ordinal());
     }
 
-    public boolean allow(Permission right) {
-        return grant(right) || isWarned(right, false);
+    public boolean allows(Permission permission) {
+        return grants(permission) || allowWithWarning(permission, false);
     }
 
     /**
      * Returns whether the rules grant a permission, ignoring warn mode. Does not record a denial.
      */
-    boolean grant(Permission right) {
-        return deciding(right).access().includes(right.access());
+    boolean grants(Permission permission) {
+        return decidingRule(permission).access().includes(permission.access());
     }
 
     /**
      * Returns the rule that grants or denies a permission. The default policy is represented as a
      * rule with an empty prefix.
      */
-    public Rule deciding(Permission right) {
-        return names(right.resource()).of(right.name());
+    public Rule decidingRule(Permission permission) {
+        return rulesFor(permission.resource()).of(permission.name());
     }
 
     /** Returns whether a permission is allowed for all names that start with its name. */
-    public boolean allowBelow(Permission right) {
-        return names(right.resource())
-                        .below(right.name())
-                        .allMatch(rule -> rule.access().includes(right.access()))
-                || isWarned(right, true);
+    public boolean allowsPrefix(Permission permission) {
+        return rulesFor(permission.resource())
+                        .underPrefix(permission.name())
+                        .allMatch(rule -> rule.access().includes(permission.access()))
+                || allowWithWarning(permission, true);
     }
 
     /**
      * Returns whether this policy is in warn mode, in which missing permissions are recorded but
      * not enforced.
      */
-    public boolean isOnlyWarning() {
-        return !warned.isEmpty();
+    public boolean isWarnMode() {
+        return !warnModeAccessor.isEmpty();
     }
 
     /**
      * Returns whether the rules grant a permission for at least one name that starts with its name.
      * Does not record a denial.
      */
-    public boolean grantSomeBelow(Permission right) {
-        return names(right.resource())
-                .below(right.name())
-                .anyMatch(rule -> rule.access().includes(right.access()));
+    public boolean grantsAnyWithPrefix(Permission permission) {
+        return rulesFor(permission.resource())
+                .underPrefix(permission.name())
+                .anyMatch(rule -> rule.access().includes(permission.access()));
     }
 
     /**
@@ -128,11 +129,11 @@ public final class CompiledPolicy {
      * allows ACL management, because a token created now would keep its permissions once
      * enforcement starts.
      */
-    private boolean isWarned(Permission right, boolean below) {
-        if (warned.isEmpty() || right.resource() == Resource.ACL) {
+    private boolean allowWithWarning(Permission permission, boolean prefix) {
+        if (warnModeAccessor.isEmpty() || permission.resource() == Resource.ACL) {
             return false;
         }
-        AclDenials.note(warned, right, below, false);
+        AclDenials.record(warnModeAccessor, permission, prefix, false);
         return true;
     }
 
@@ -141,27 +142,27 @@ public final class CompiledPolicy {
         return this == other
                 || other instanceof CompiledPolicy rules
                         && hashCode() == rules.hashCode()
-                        && warned.equals(rules.warned)
+                        && warnModeAccessor.equals(rules.warnModeAccessor)
                         && resources.equals(rules.resources);
     }
 
     @Override
     public int hashCode() {
-        int known = hash;
-        if (known == 0) {
-            known = 31 * resources.hashCode() + warned.hashCode();
-            hash = known;
+        int result = hash;
+        if (result == 0) {
+            result = 31 * resources.hashCode() + warnModeAccessor.hashCode();
+            hash = result;
         }
-        return known;
+        return result;
     }
 
-    private record Names(Map<String, Rule> exact, NavigableMap<String, Rule> prefixes) {
-        Names() {
+    private record ResourceRules(Map<String, Rule> exact, NavigableMap<String, Rule> prefixes) {
+        ResourceRules() {
             this(new HashMap<>(), new TreeMap<>());
         }
 
         void add(Rule rule) {
-            (rule.prefix() ? prefixes : exact).merge(rule.name(), rule, Names::stronger);
+            (rule.prefix() ? prefixes : exact).merge(rule.name(), rule, ResourceRules::stronger);
         }
 
         private static Rule stronger(Rule a, Rule b) {
@@ -173,14 +174,14 @@ public final class CompiledPolicy {
 
         Rule of(String name) {
             Rule rule = exact.get(name);
-            return rule == null ? covering(name) : rule;
+            return rule == null ? longestPrefixRule(name) : rule;
         }
 
         /**
          * Returns the rule with the longest prefix of a name. There is always a rule for the empty
          * prefix.
          */
-        private Rule covering(String name) {
+        private Rule longestPrefixRule(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();
             while (!name.startsWith(candidate.name())) {
                 // A matching prefix cannot be longer than the common prefix of the name and the
@@ -193,9 +194,9 @@ public final class CompiledPolicy {
         }
 
         /** Returns all rules that can apply to names with this prefix. */
-        Stream<Rule> below(String prefix) {
+        Stream<Rule> underPrefix(String prefix) {
             return Stream.of(
-                            Stream.of(covering(prefix)),
+                            Stream.of(longestPrefixRule(prefix)),
                             prefixes.tailMap(prefix).values().stream()
                                     .takeWhile(rule -> rule.name().startsWith(prefix)),
                             exact.values().stream().filter(rule -> rule.name().startsWith(prefix)))

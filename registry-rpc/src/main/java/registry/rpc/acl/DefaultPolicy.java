@@ -14,8 +14,8 @@ public enum DefaultPolicy {
      */
     WARN;
 
-    public static Optional<DefaultPolicy> of(String word) {
-        return Arrays.stream(values()).filter(each -> each.toString().equals(word)).findFirst();
+    public static Optional<DefaultPolicy> of(String name) {
+        return Arrays.stream(values()).filter(policy -> policy.toString().equals(name)).findFirst();
     }
 
     @Override

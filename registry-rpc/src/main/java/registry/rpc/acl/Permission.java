@@ -18,7 +18,7 @@ public record Permission(Resource resource, AccessLevel access, String name) {
     /** Returns the form that is used in error messages, such as {@code 'key:write' on "app/x"}. */
     @Override
     public String toString() {
-        String right = "'" + resource + ":" + access + "'";
-        return name.isEmpty() ? right : right + " on \"" + name + '"';
+        String label = "'" + resource + ":" + access + "'";
+        return name.isEmpty() ? label : label + " on \"" + name + '"';
     }
 }

@@ -31,8 +31,10 @@ public enum Resource {
         return named;
     }
 
-    public static Optional<Resource> of(String word) {
-        return Arrays.stream(values()).filter(each -> each.toString().equals(word)).findFirst();
+    public static Optional<Resource> of(String name) {
+        return Arrays.stream(values())
+                .filter(resource -> resource.toString().equals(name))
+                .findFirst();
     }
 
     @Override

@@ -25,7 +25,7 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
     /**
      * The Consul resources that are not supported. Their rules are validated but have no effect.
      */
-    private static final Set<String> NOT_HERE = Set.of("mesh", "peering");
+    private static final Set<String> UNSUPPORTED_RESOURCES = Set.of("mesh", "peering");
 
     /**
      * Parses and validates the rules of a policy before it is stored.
@@ -36,8 +36,8 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
     public static List<Rule> parse(String text) {
         return parse(
                 text,
-                unknown -> {
-                    throw unreadable("unknown name \"" + unknown + '"');
+                onUnknown -> {
+                    throw parseError("unknown name \"" + onUnknown + '"');
                 });
     }
 
@@ -45,9 +45,9 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
      * Parses rules like {@link #parse(String)}, but reports unknown names, which Consul ignores, to
      * {@code onUnknown}.
      */
-    static List<Rule> parse(String text, Consumer<String> unknown) {
-        var reader = new Reader(unknown);
-        tree(text).properties().forEach(member -> reader.add(member.getKey(), member.getValue()));
+    static List<Rule> parse(String text, Consumer<String> onUnknown) {
+        var reader = new Reader(onUnknown);
+        tree(text).properties().forEach(field -> reader.add(field.getKey(), field.getValue()));
         return List.copyOf(reader.rules);
     }
 
@@ -57,14 +57,14 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
                     ? Json.tree(text.getBytes(StandardCharsets.UTF_8))
                     : HclParser.parse(text);
         } catch (HclParser.SyntaxException e) {
-            throw unreadable("At %d:%d: %s".formatted(e.line(), e.column(), e.getMessage()));
+            throw parseError("At %d:%d: %s".formatted(e.line(), e.column(), e.getMessage()));
         } catch (UncheckedIOException e) {
-            throw unreadable(String.valueOf(e.getCause()).lines().findFirst().orElse(""));
+            throw parseError(String.valueOf(e.getCause()).lines().findFirst().orElse(""));
         }
     }
 
-    private static ApiException unreadable(String why) {
-        return ApiException.refused("Failed to parse ACL rules: " + why);
+    private static ApiException parseError(String reason) {
+        return ApiException.rejected("Failed to parse ACL rules: " + reason);
     }
 
     @Override
@@ -80,20 +80,21 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
             this(new ArrayList<>(), unknown);
         }
 
-        void add(String word, JsonNode value) {
-            boolean prefix = word.endsWith(PREFIX);
-            String kind = prefix ? word.substring(0, word.length() - PREFIX.length()) : word;
+        void add(String keyword, JsonNode value) {
+            boolean prefix = keyword.endsWith(PREFIX);
+            String kind =
+                    prefix ? keyword.substring(0, keyword.length() - PREFIX.length()) : keyword;
             Resource resource = Resource.of(kind).orElse(null);
-            if (NOT_HERE.contains(word)) {
+            if (UNSUPPORTED_RESOURCES.contains(keyword)) {
                 access(Resource.OPERATOR, "", value);
             } else if (resource == null || prefix && !resource.isNamed()) {
-                unknown.accept(word);
+                unknown.accept(keyword);
             } else if (!resource.isNamed()) {
                 rules.add(new Rule(resource, true, "", access(resource, "", value)));
             } else {
-                for (JsonNode named : objects(word, value)) {
+                for (JsonNode named : objects(keyword, value)) {
                     for (var block : named.properties()) {
-                        for (JsonNode rule : objects(word, block.getValue())) {
+                        for (JsonNode rule : objects(keyword, block.getValue())) {
                             AccessLevel access = granted(resource, block.getKey(), rule);
                             rules.add(new Rule(resource, prefix, block.getKey(), access));
                         }
@@ -106,36 +107,36 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
          * Returns a value as a list of objects. JSON and repeated HCL blocks can produce an array
          * in place of a single object.
          */
-        private static Iterable<JsonNode> objects(String word, JsonNode value) {
+        private static Iterable<JsonNode> objects(String keyword, JsonNode value) {
             Iterable<JsonNode> objects = value.isArray() ? value : List.of(value);
             for (JsonNode object : objects) {
                 if (!object.isObject()) {
-                    throw unreadable("expected %s \"NAME\" { policy = \"…\" }".formatted(word));
+                    throw parseError("expected %s \"NAME\" { policy = \"…\" }".formatted(keyword));
                 }
             }
             return objects;
         }
 
         private AccessLevel granted(Resource resource, String name, JsonNode rule) {
-            for (var member : rule.properties()) {
-                switch (member.getKey()) {
+            for (var field : rule.properties()) {
+                switch (field.getKey()) {
                     case "policy" -> {}
                     // Intentions are not supported. The value is validated but has no effect.
-                    case "intentions" -> access(resource, name, member.getValue());
-                    default -> unknown.accept(member.getKey());
+                    case "intentions" -> access(resource, name, field.getValue());
+                    default -> unknown.accept(field.getKey());
                 }
             }
             return access(resource, name, rule.path("policy"));
         }
 
         private static AccessLevel access(Resource resource, String name, JsonNode value) {
-            String word = value.asText();
-            AccessLevel access = AccessLevel.of(word).orElse(null);
+            String keyword = value.asText();
+            AccessLevel access = AccessLevel.of(keyword).orElse(null);
             if (access == null || access == AccessLevel.LIST && resource != Resource.KEY) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Invalid %s policy: \"%s\"%s, expected read, write%s or deny",
                         resource,
-                        word,
+                        keyword,
                         resource.isNamed() ? " for \"" + name + '"' : "",
                         resource == Resource.KEY ? ", list" : "");
             }

@@ -28,9 +28,9 @@ final class Aead {
         }
     }
 
-    byte[] seal(long number, byte[] associated, byte[] plain, int offset, int length) {
+    byte[] seal(long counter, byte[] associated, byte[] plain, int offset, int length) {
         try {
-            init(Cipher.ENCRYPT_MODE, number, associated);
+            init(Cipher.ENCRYPT_MODE, counter, associated);
             return cipher.doFinal(plain, offset, length);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException(e);
@@ -38,17 +38,17 @@ final class Aead {
     }
 
     /** Decrypts a message, or returns null if authentication fails. */
-    byte @Nullable [] open(long number, byte[] associated, byte[] sealed, int offset, int length) {
+    byte @Nullable [] open(long counter, byte[] associated, byte[] sealed, int offset, int length) {
         try {
-            init(Cipher.DECRYPT_MODE, number, associated);
+            init(Cipher.DECRYPT_MODE, counter, associated);
             return cipher.doFinal(sealed, offset, length);
         } catch (GeneralSecurityException e) {
             return null; // The cipher also rejects a repeated nonce.
         }
     }
 
-    private void init(int mode, long number, byte[] associated) throws GeneralSecurityException {
-        byte[] nonce = ByteBuffer.allocate(NONCE_BYTES).putInt(0).putLong(number).array();
+    private void init(int mode, long counter, byte[] associated) throws GeneralSecurityException {
+        byte[] nonce = ByteBuffer.allocate(NONCE_BYTES).putInt(0).putLong(counter).array();
         cipher.init(mode, key, new IvParameterSpec(nonce));
         cipher.updateAAD(associated);
     }

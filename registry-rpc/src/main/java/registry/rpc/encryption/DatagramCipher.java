@@ -27,23 +27,24 @@ public final class DatagramCipher {
     public static final int OVERHEAD = 36 + Aead.TAG_BYTES;
 
     private static final int MAGIC = 0x52475531;
-    private static final int HEADER = 36;
-    private static final int KEPT = 4_096;
+    private static final int HEADER_BYTES = 36;
+    private static final int MAX_CACHED_SENDERS = 4_096;
 
-    private final Keyring ring;
-    private final byte[] name = new byte[16];
-    private final AtomicLong number = new AtomicLong();
-    private final Map<Opener, SecretKey> keys = Collections.synchronizedMap(new LruMap<>(KEPT));
+    private final Keyring keyring;
+    private final byte[] localSenderId = new byte[16];
+    private final AtomicLong nextSequence = new AtomicLong();
+    private final Map<SenderKey, SecretKey> keys =
+            Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
     private final Map<ByteBuffer, ReplayWindow> windows =
-            Collections.synchronizedMap(new LruMap<>(KEPT));
+            Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
 
     /** The inputs from which a sender's encryption key is derived. */
-    private record Opener(ByteBuffer sender, GossipKey key) {}
+    private record SenderKey(ByteBuffer sender, GossipKey key) {}
 
-    public DatagramCipher(Keyring ring) {
-        this.ring = ring;
-        new SecureRandom().nextBytes(name);
-        ring.onRemoval(gone -> keys.clear());
+    public DatagramCipher(Keyring keyring) {
+        this.keyring = keyring;
+        new SecureRandom().nextBytes(localSenderId);
+        keyring.onRemoval(removed -> keys.clear());
     }
 
     /**
@@ -51,15 +52,15 @@ public final class DatagramCipher {
      * is disabled.
      */
     public byte[] seal(byte[] plain) {
-        if (ring.speaksPlain()) {
+        if (keyring.sendsPlaintext()) {
             return plain;
         }
-        GossipKey key = ring.primary();
-        long count = number.getAndIncrement();
-        byte[] header = ByteArrays.of(MAGIC, name, key.id(), count);
+        GossipKey key = keyring.primary();
+        long sequence = nextSequence.getAndIncrement();
+        byte[] header = ByteArrays.of(MAGIC, localSenderId, key.id(), sequence);
         byte[] sealed =
-                new Aead(key(ByteBuffer.wrap(name), key))
-                        .seal(count, header, plain, 0, plain.length);
+                new Aead(key(ByteBuffer.wrap(localSenderId), key))
+                        .seal(sequence, header, plain, 0, plain.length);
         return ByteArrays.of(header, sealed);
     }
 
@@ -69,32 +70,32 @@ public final class DatagramCipher {
      */
     public byte @Nullable [] open(byte[] datagram, int length) {
         ByteBuffer in = ByteBuffer.wrap(datagram, 0, length);
-        if (length < HEADER || in.getInt(0) != MAGIC) {
-            return Admission.of(ring).admitsToGossip(false)
+        if (length < HEADER_BYTES || in.getInt(0) != MAGIC) {
+            return Admission.of(keyring).admitsToGossip(false)
                     ? Arrays.copyOf(datagram, length)
                     : null;
         }
         byte[] sender = Arrays.copyOfRange(datagram, 4, 20);
-        GossipKey key = ring.find(in.getLong(20));
-        long count = in.getLong(28);
-        if (key == null || Arrays.equals(sender, name)) {
+        GossipKey key = keyring.find(in.getLong(20));
+        long sequence = in.getLong(28);
+        if (key == null || Arrays.equals(sender, localSenderId)) {
             return null;
         }
-        ByteBuffer who = ByteBuffer.wrap(sender);
+        ByteBuffer senderId = ByteBuffer.wrap(sender);
         byte[] plain =
-                new Aead(key(who, key))
+                new Aead(key(senderId, key))
                         .open(
-                                count,
-                                Arrays.copyOf(datagram, HEADER),
+                                sequence,
+                                Arrays.copyOf(datagram, HEADER_BYTES),
                                 datagram,
-                                HEADER,
-                                length - HEADER);
-        return plain != null && window(who).accepts(count) ? plain : null;
+                                HEADER_BYTES,
+                                length - HEADER_BYTES);
+        return plain != null && window(senderId).accepts(sequence) ? plain : null;
     }
 
     private SecretKey key(ByteBuffer sender, GossipKey key) {
         return keys.computeIfAbsent(
-                new Opener(sender, key), opener -> key.derive("datagrams", sender.array()));
+                new SenderKey(sender, key), senderKey -> key.derive("datagrams", sender.array()));
     }
 
     private ReplayWindow window(ByteBuffer sender) {

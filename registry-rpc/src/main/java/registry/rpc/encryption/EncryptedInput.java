@@ -15,7 +15,7 @@ final class EncryptedInput extends InputStream {
     private final DataInputStream in;
     private final Aead aead;
     private ByteArrayInputStream plain = new ByteArrayInputStream(ByteArrays.NONE);
-    private long number;
+    private long sequence;
 
     EncryptedInput(InputStream in, SecretKey key) {
         this.in = new DataInputStream(in);
@@ -43,12 +43,13 @@ final class EncryptedInput extends InputStream {
             return false;
         }
         int length = high << 8 | in.readUnsignedByte();
-        if (length <= Aead.TAG_BYTES || length > EncryptedOutput.MAX_PLAIN + Aead.TAG_BYTES) {
+        if (length <= Aead.TAG_BYTES
+                || length > EncryptedOutput.MAX_PLAINTEXT_BYTES + Aead.TAG_BYTES) {
             throw new IOException("invalid encrypted frame length: " + length + " bytes");
         }
         byte[] sealed = new byte[length];
         in.readFully(sealed);
-        byte[] opened = aead.open(number++, ByteArrays.NONE, sealed, 0, length);
+        byte[] opened = aead.open(sequence++, ByteArrays.NONE, sealed, 0, length);
         if (opened == null) {
             throw new IOException("encrypted frame failed authentication");
         }

@@ -13,10 +13,10 @@ import registry.common.util.ByteArrays;
  * writes.
  */
 final class EncryptedOutput extends FilterOutputStream {
-    static final int MAX_PLAIN = 16 << 10;
+    static final int MAX_PLAINTEXT_BYTES = 16 << 10;
 
     private final Aead aead;
-    private long number;
+    private long sequence;
 
     EncryptedOutput(OutputStream out, SecretKey key) {
         super(out);
@@ -30,9 +30,9 @@ final class EncryptedOutput extends FilterOutputStream {
 
     @Override
     public void write(byte[] bytes, int offset, int length) throws IOException {
-        for (int done = 0; done < length; done += MAX_PLAIN) {
-            int size = Math.min(MAX_PLAIN, length - done);
-            byte[] sealed = aead.seal(number++, ByteArrays.NONE, bytes, offset + done, size);
+        for (int done = 0; done < length; done += MAX_PLAINTEXT_BYTES) {
+            int size = Math.min(MAX_PLAINTEXT_BYTES, length - done);
+            byte[] sealed = aead.seal(sequence++, ByteArrays.NONE, bytes, offset + done, size);
             out.write(ByteArrays.of((short) sealed.length, sealed));
         }
     }

@@ -44,7 +44,7 @@ public final class GossipKey {
     }
 
     /** Returns the key in Base64, as it appears in the configuration. */
-    String text() {
+    String toBase64() {
         return Base64.getEncoder().encodeToString(raw);
     }
 
@@ -53,7 +53,7 @@ public final class GossipKey {
     }
 
     /** Formats a key ID in hexadecimal for messages. */
-    static String name(long id) {
+    static String formatId(long id) {
         return HexFormat.of().toHexDigits(id);
     }
 

@@ -45,12 +45,12 @@ public final class Handshake {
 
     /** The first byte of the server's reply. The ordinal is part of the wire format. */
     private enum Reply {
-        GONE,
+        INVALID,
         ACCEPTED,
         UNKNOWN_KEY,
-        NO_KEYS_HERE,
-        ONLY_SEALED,
-        PLAIN_IS_FINE
+        ENCRYPTION_DISABLED,
+        ENCRYPTION_REQUIRED,
+        PLAINTEXT_ACCEPTED
     }
 
     /**
@@ -105,11 +105,11 @@ public final class Handshake {
     public static Session dial(
             Context context, List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
             throws IOException {
-        byte[] mine = nonce();
+        byte[] clientNonce = nonce();
         long[] ids = keys.stream().mapToLong(GossipKey::id).toArray();
-        greet(rawOut, ids, mine);
+        sendHello(rawOut, ids, clientNonce);
         var in = new DataInputStream(rawIn);
-        Reply reply = reply(in);
+        Reply reply = readReply(in);
         if (reply != Reply.ACCEPTED) {
             throw new NoCommonKeyException(
                     reply == Reply.UNKNOWN_KEY
@@ -117,14 +117,14 @@ public final class Handshake {
                                     + "-install=KEY\" on both sides to install a common key"
                             : "this node has a gossip key (encrypt), but the peer has none");
         }
-        int place = in.readUnsignedByte();
-        if (place >= keys.size()) {
+        int keyIndex = in.readUnsignedByte();
+        if (keyIndex >= keys.size()) {
             throw new HandshakeRejectedException(
                     "the peer selected a gossip key that was not offered");
         }
-        GossipKey key = keys.get(place);
-        byte[] theirs = bytes(in, NONCE_BYTES);
-        byte[] salt = context.salt(mine, theirs, ids);
+        GossipKey key = keys.get(keyIndex);
+        byte[] serverNonce = bytes(in, NONCE_BYTES);
+        byte[] salt = context.salt(clientNonce, serverNonce, ids);
         if (!MessageDigest.isEqual(
                 bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
             throw new HandshakeRejectedException(
@@ -141,11 +141,12 @@ public final class Handshake {
      *
      * @throws HandshakeRejectedException if the server requires encryption
      */
-    public static void ask(InputStream rawIn, OutputStream rawOut) throws IOException {
-        greet(rawOut, new long[0], nonce());
-        switch (reply(new DataInputStream(rawIn))) {
-            case PLAIN_IS_FINE -> {}
-            case ONLY_SEALED ->
+    public static void checkPlaintextAccepted(InputStream rawIn, OutputStream rawOut)
+            throws IOException {
+        sendHello(rawOut, new long[0], nonce());
+        switch (readReply(new DataInputStream(rawIn))) {
+            case PLAINTEXT_ACCEPTED -> {}
+            case ENCRYPTION_REQUIRED ->
                     throw new HandshakeRejectedException(
                             "the peer requires encryption, but this node does not use a gossip key (encrypt)");
             default ->
@@ -160,11 +161,11 @@ public final class Handshake {
      * @return the session, or null if the client only probes the port
      * @throws HandshakeRejectedException if the client does not prove that it has an installed key
      */
-    public static @Nullable Session answer(
-            Context context, Keyring ring, InputStream rawIn, OutputStream rawOut)
+    public static @Nullable Session accept(
+            Context context, Keyring keyring, InputStream rawIn, OutputStream rawOut)
             throws IOException {
         var in = new DataInputStream(rawIn);
-        byte[] theirs = bytes(in, NONCE_BYTES);
+        byte[] clientNonce = bytes(in, NONCE_BYTES);
         long[] ids = new long[in.readUnsignedByte()];
         for (int n = 0; n < ids.length; n++) {
             ids[n] = in.readLong();
@@ -172,34 +173,34 @@ public final class Handshake {
         if (ids.length == 0) {
             send(
                     rawOut,
-                    Admission.of(ring).admitsToGossip(false)
-                            ? Reply.PLAIN_IS_FINE
-                            : Reply.ONLY_SEALED);
+                    Admission.of(keyring).admitsToGossip(false)
+                            ? Reply.PLAINTEXT_ACCEPTED
+                            : Reply.ENCRYPTION_REQUIRED);
             return null;
         }
-        if (!ring.isOn()) {
-            send(rawOut, Reply.NO_KEYS_HERE);
+        if (!keyring.isEnabled()) {
+            send(rawOut, Reply.ENCRYPTION_DISABLED);
             throw new NoCommonKeyException(
                     "the peer has a gossip key (encrypt), but this node has none");
         }
-        int place = 0;
-        while (place < ids.length - 1 && ring.find(ids[place]) == null) {
-            place++;
+        int keyIndex = 0;
+        while (keyIndex < ids.length - 1 && keyring.find(ids[keyIndex]) == null) {
+            keyIndex++;
         }
-        GossipKey key = ring.find(ids[place]);
+        GossipKey key = keyring.find(ids[keyIndex]);
         if (key == null) {
             send(rawOut, Reply.UNKNOWN_KEY);
             throw new NoCommonKeyException(
                     "the peer's gossip key %s is not in this node's keyring"
-                            .formatted(GossipKey.name(ids[place])));
+                            .formatted(GossipKey.formatId(ids[keyIndex])));
         }
-        byte[] mine = nonce();
-        byte[] salt = context.salt(theirs, mine, ids);
+        byte[] serverNonce = nonce();
+        byte[] salt = context.salt(clientNonce, serverNonce, ids);
         rawOut.write(
                 ByteArrays.of(
                         (byte) Reply.ACCEPTED.ordinal(),
-                        (byte) place,
-                        mine,
+                        (byte) keyIndex,
+                        serverNonce,
                         mac(key.derive("answer proof", salt), salt)));
         rawOut.flush();
         byte[] proof = in.readNBytes(MAC_BYTES);
@@ -209,7 +210,7 @@ public final class Handshake {
         if (!MessageDigest.isEqual(proof, mac(key.derive("dial proof", salt), salt))) {
             throw new HandshakeRejectedException(
                     "the peer did not prove that it has gossip key %s"
-                            .formatted(GossipKey.name(key.id())));
+                            .formatted(GossipKey.formatId(key.id())));
         }
         return session(key, salt, rawIn, "dial", rawOut, "answer");
     }
@@ -218,14 +219,14 @@ public final class Handshake {
             GossipKey key,
             byte[] salt,
             InputStream in,
-            String theirs,
+            String readPurpose,
             OutputStream out,
-            String mine) {
+            String writePurpose) {
         return new Session(
-                new BufferedInputStream(new EncryptedInput(in, key.derive(theirs, salt))),
+                new BufferedInputStream(new EncryptedInput(in, key.derive(readPurpose, salt))),
                 new BufferedOutputStream(
-                        new EncryptedOutput(out, key.derive(mine, salt)),
-                        EncryptedOutput.MAX_PLAIN),
+                        new EncryptedOutput(out, key.derive(writePurpose, salt)),
+                        EncryptedOutput.MAX_PLAINTEXT_BYTES),
                 key);
     }
 
@@ -233,7 +234,8 @@ public final class Handshake {
         return ByteArrays.of(Arrays.stream(keyIds).boxed().toArray());
     }
 
-    private static void greet(OutputStream out, long[] keyIds, byte[] nonce) throws IOException {
+    private static void sendHello(OutputStream out, long[] keyIds, byte[] nonce)
+            throws IOException {
         out.write(ByteArrays.of(MAGIC, nonce, (byte) keyIds.length, bytes(keyIds)));
         out.flush();
     }
@@ -243,9 +245,9 @@ public final class Handshake {
         out.flush();
     }
 
-    private static Reply reply(DataInputStream in) throws IOException {
+    private static Reply readReply(DataInputStream in) throws IOException {
         int reply = in.readUnsignedByte();
-        return reply < Reply.values().length ? Reply.values()[reply] : Reply.GONE;
+        return reply < Reply.values().length ? Reply.values()[reply] : Reply.INVALID;
     }
 
     private static byte[] nonce() {
@@ -260,11 +262,11 @@ public final class Handshake {
         return bytes;
     }
 
-    private static byte[] mac(SecretKey key, byte[] text) {
+    private static byte[] mac(SecretKey key, byte[] data) {
         try {
             Mac mac = Mac.getInstance("HmacSHA256");
             mac.init(key);
-            return mac.doFinal(text);
+            return mac.doFinal(data);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException(e);
         }

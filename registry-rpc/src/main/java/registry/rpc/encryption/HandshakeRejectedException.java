@@ -6,7 +6,7 @@ import java.io.IOException;
 public class HandshakeRejectedException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    public HandshakeRejectedException(String why) {
-        super(why);
+    public HandshakeRejectedException(String reason) {
+        super(reason);
     }
 }

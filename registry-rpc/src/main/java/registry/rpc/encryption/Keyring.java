@@ -68,15 +68,16 @@ public final class Keyring {
      * @throws IOException if the file is invalid, or a key is required and there is none
      */
     public static Keyring of(Config config, @Nullable Path file) throws IOException {
-        Path kept = config.keyringFile() ? file : null;
-        List<GossipKey> keys = kept != null && Files.exists(kept) ? read(kept) : List.of();
-        boolean provisional = kept != null && isProvisional(kept, keys);
+        Path keyringFile = config.keyringFile() ? file : null;
+        List<GossipKey> keys =
+                keyringFile != null && Files.exists(keyringFile) ? read(keyringFile) : List.of();
+        boolean provisional = keyringFile != null && isProvisional(keyringFile, keys);
         String encrypt = config.encrypt();
         if (!encrypt.isEmpty() && (keys.isEmpty() || provisional)) {
             keys = List.of(GossipKey.of(encrypt));
-            write(kept, keys);
-            if (kept != null) {
-                DurableFiles.replace(provisionalMarker(kept), fingerprint(keys));
+            write(keyringFile, keys);
+            if (keyringFile != null) {
+                DurableFiles.replace(provisionalMarker(keyringFile), fingerprint(keys));
                 provisional = true;
             }
         }
@@ -91,7 +92,7 @@ public final class Keyring {
                     "encrypt is ignored because the keyring file has a different primary key; to use encrypt, stop the agent and delete the file: file={}",
                     file);
         }
-        var keyring = new Keyring(keys, keys.isEmpty() ? null : kept, config);
+        var keyring = new Keyring(keys, keys.isEmpty() ? null : keyringFile, config);
         keyring.provisional = provisional;
         return keyring;
     }
@@ -150,27 +151,27 @@ public final class Keyring {
      */
     private static void write(@Nullable Path file, List<GossipKey> keys) throws IOException {
         if (file != null) {
-            DurableFiles.replace(file, Json.write(keys.stream().map(GossipKey::text).toList()));
+            DurableFiles.replace(file, Json.write(keys.stream().map(GossipKey::toBase64).toList()));
         }
     }
 
     public boolean admits(InetAddress peer) {
         List<IpNetwork> networks = config.allowedNetworks();
-        return networks.isEmpty() || networks.stream().anyMatch(each -> each.contains(peer));
+        return networks.isEmpty() || networks.stream().anyMatch(network -> network.contains(peer));
     }
 
-    public boolean isOn() {
+    public boolean isEnabled() {
         return !keys.isEmpty();
     }
 
     /** Returns whether unencrypted traffic is neither sent nor accepted. */
     public boolean isStrict() {
-        return isOn() && config.verifyIncoming() && config.verifyOutgoing();
+        return isEnabled() && config.verifyIncoming() && config.verifyOutgoing();
     }
 
     /** Returns whether incoming peers must prove that they have a key. */
     boolean isRequired() {
-        return isOn() && config.verifyIncoming();
+        return isEnabled() && config.verifyIncoming();
     }
 
     /** Returns whether the key is currently installed. */
@@ -178,8 +179,8 @@ public final class Keyring {
         return keys.contains(key);
     }
 
-    public boolean speaksPlain() {
-        return !isOn() || !config.verifyOutgoing();
+    public boolean sendsPlaintext() {
+        return !isEnabled() || !config.verifyOutgoing();
     }
 
     /** Returns the primary key. Must not be called on an empty keyring. */
@@ -198,7 +199,7 @@ public final class Keyring {
 
     /** Returns all keys in Base64, starting with the primary key. */
     public List<String> keys() {
-        return keys.stream().map(GossipKey::text).toList();
+        return keys.stream().map(GossipKey::toBase64).toList();
     }
 
     /**

@@ -8,7 +8,7 @@ sealed interface Expression {
 
     record And(List<Expression> operands) implements Expression {}
 
-    record Not(Expression of) implements Expression {}
+    record Not(Expression operand) implements Expression {}
 
     /**
      * A comparison of a selected field with a value.

@@ -29,15 +29,15 @@ import registry.rpc.filter.Expression.Or;
  * The behavior follows Consul 1.9.8.
  */
 public final class Filter {
-    private static final String REFUSED = "Failed to create boolean expression evaluator: ";
+    private static final String ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 
-    private static final Duration LIMIT = Duration.ofSeconds(2);
+    private static final Duration EVALUATION_TIMEOUT = Duration.ofSeconds(2);
 
     /** The fields that filters cannot select. */
-    private static final List<String> HIDDEN =
+    private static final List<String> HIDDEN_FIELDS =
             List.of("ContentHash", "CreateIndex", "Definition", "ModifyIndex");
 
-    private static final ClassValue<Map<String, AnnotatedMember>> MEMBERS =
+    private static final ClassValue<Map<String, AnnotatedMember>> FIELDS =
             new ClassValue<>() {
                 @Override
                 protected Map<String, AnnotatedMember> computeValue(Class<?> type) {
@@ -46,7 +46,7 @@ public final class Filter {
                     config.introspect(config.constructType(type))
                             .findProperties()
                             .forEach(member -> members.put(member.getName(), member.getAccessor()));
-                    members.keySet().removeAll(HIDDEN);
+                    members.keySet().removeAll(HIDDEN_FIELDS);
                     members.values().forEach(member -> member.fixAccess(true));
                     return members;
                 }
@@ -68,7 +68,7 @@ public final class Filter {
         // blocking queries may be waiting. A weak reference lets the garbage collector drop it
         // between evaluations.
         var compiled = new AtomicReference<>(new WeakReference<>(compile(text, type)));
-        return limited(row -> {
+        return withTimeout(row -> {
             Predicate<Object> test = compiled.get().get();
             if (test == null) {
                 test = compile(text, type);
@@ -82,7 +82,7 @@ public final class Filter {
         try {
             return test(FilterParser.parse(text), Json.mapper().constructType(type));
         } catch (FilterParser.FilterSyntaxException e) {
-            throw ApiException.refused(REFUSED + e.text());
+            throw ApiException.rejected(ERROR_PREFIX + e.text());
         }
     }
 
@@ -90,17 +90,18 @@ public final class Filter {
      * Wraps a predicate so that it fails once its total evaluation time exceeds {@link
      * #EVALUATION_TIMEOUT}.
      */
-    private static <T> Predicate<T> limited(Predicate<Object> test) {
-        var worked = new AtomicLong();
+    private static <T> Predicate<T> withTimeout(Predicate<Object> test) {
+        var elapsedNanos = new AtomicLong();
         return row -> {
-            long begin = System.nanoTime();
-            boolean taken = test.test(row);
-            if (worked.addAndGet(System.nanoTime() - begin) > LIMIT.toNanos()) {
+            long startNanos = System.nanoTime();
+            boolean matches = test.test(row);
+            if (elapsedNanos.addAndGet(System.nanoTime() - startNanos)
+                    > EVALUATION_TIMEOUT.toNanos()) {
                 throw ApiException.badRequest(
                         "filter evaluation timed out after %d s; simplify the filter",
-                        LIMIT.toSeconds());
+                        EVALUATION_TIMEOUT.toSeconds());
             }
-            return taken;
+            return matches;
         };
     }
 
@@ -110,7 +111,7 @@ public final class Filter {
             case Or(List<Expression> operands) -> anyReturns(true, operands, type);
             case And(List<Expression> operands) -> anyReturns(false, operands, type).negate();
             case Not(Expression of) -> test(of, type).negate();
-            case Match match -> member(match, 0, type);
+            case Match match -> field(match, 0, type);
         };
     }
 
@@ -133,14 +134,14 @@ public final class Filter {
     }
 
     /** Compiles a match on the record field that the selector names at position {@code depth}. */
-    private static Predicate<Object> member(Match match, int depth, JavaType record)
+    private static Predicate<Object> field(Match match, int depth, JavaType record)
             throws FilterParser.FilterSyntaxException {
         AnnotatedMember member =
                 depth < match.selector().size()
-                        ? MEMBERS.get(record.getRawClass()).get(match.selector().get(depth))
+                        ? FIELDS.get(record.getRawClass()).get(match.selector().get(depth))
                         : null;
         if (member == null) {
-            throw notValid(match);
+            throw invalidSelector(match);
         }
         Predicate<@Nullable Object> test = value(match, depth + 1, member.getType());
         return row -> test.test(member.getValue(row));
@@ -160,30 +161,30 @@ public final class Filter {
             return collection(match, depth, type.getContentType());
         }
         if (raw.isRecord()) {
-            Predicate<Object> test = member(match, depth, type);
+            Predicate<Object> test = field(match, depth, type);
             return value -> value == null ? negated : test.test(value);
         }
         if (depth < match.selector().size()) {
-            throw notValid(match);
+            throw invalidSelector(match);
         }
         if (raw == String.class) {
             Predicate<String> test = text(match);
             return value -> test.test(String.valueOf(value));
         }
         if (raw == boolean.class) {
-            only(match, Operator.EQUAL);
-            Boolean wanted = GoBool.parse(match.value());
-            if (wanted == null) {
-                throw coercion(match, "ParseBool", "invalid syntax");
+            requireOperator(match, Operator.EQUAL);
+            Boolean expected = GoBool.parse(match.value());
+            if (expected == null) {
+                throw coercionError(match, "ParseBool", "invalid syntax");
             }
-            return value -> wanted.equals(value) != negated;
+            return value -> expected.equals(value) != negated;
         }
         if (raw == int.class || raw == long.class) {
-            only(match, Operator.EQUAL);
-            long wanted = number(match);
-            return value -> (value instanceof Number n && n.longValue() == wanted) != negated;
+            requireOperator(match, Operator.EQUAL);
+            long expected = number(match);
+            return value -> (value instanceof Number n && n.longValue() == expected) != negated;
         }
-        throw notValid(match);
+        throw invalidSelector(match);
     }
 
     /**
@@ -193,8 +194,10 @@ public final class Filter {
     private static Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
             throws FilterParser.FilterSyntaxException {
         if (depth == match.selector().size()) {
-            only(match, Operator.IN, Operator.IS_EMPTY);
-            return value -> holds(match, value instanceof Map<?, ?> map ? map.keySet() : List.of());
+            requireOperator(match, Operator.IN, Operator.IS_EMPTY);
+            return value ->
+                    matchesCollection(
+                            match, value instanceof Map<?, ?> map ? map.keySet() : List.of());
         }
         String key = match.selector().get(depth);
         Predicate<@Nullable Object> test = value(match, depth + 1, values);
@@ -210,19 +213,20 @@ public final class Filter {
      */
     private static Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
             throws FilterParser.FilterSyntaxException {
-        boolean texts = elements.hasRawClass(String.class);
+        boolean hasStrings = elements.hasRawClass(String.class);
         if (depth == match.selector().size()) {
-            only(match, Operator.IS_EMPTY, texts ? Operator.IN : Operator.IS_EMPTY);
-            return value -> holds(match, value instanceof Collection<?> all ? all : List.of());
+            requireOperator(match, Operator.IS_EMPTY, hasStrings ? Operator.IN : Operator.IS_EMPTY);
+            return value ->
+                    matchesCollection(match, value instanceof Collection<?> all ? all : List.of());
         }
-        if (texts) {
-            throw notValid(match);
+        if (hasStrings) {
+            throw invalidSelector(match);
         }
-        Predicate<Object> test = member(match, depth, elements);
+        Predicate<Object> test = field(match, depth, elements);
         return value -> value instanceof Collection<?> all && all.stream().anyMatch(test);
     }
 
-    private static boolean holds(Match match, Collection<?> all) {
+    private static boolean matchesCollection(Match match, Collection<?> all) {
         boolean found =
                 match.operator() == Operator.IS_EMPTY ? all.isEmpty() : all.contains(match.value());
         return found != match.negated();
@@ -257,19 +261,24 @@ public final class Filter {
             return Long.decode(match.value());
         } catch (NumberFormatException e) {
             boolean tooLarge = match.value().matches("-?[0-9]+");
-            throw coercion(match, "ParseInt", tooLarge ? "value out of range" : "invalid syntax");
+            throw coercionError(
+                    match, "ParseInt", tooLarge ? "value out of range" : "invalid syntax");
         }
     }
 
-    private static FilterParser.FilterSyntaxException coercion(
-            Match match, String function, String why) {
+    private static FilterParser.FilterSyntaxException coercionError(
+            Match match, String function, String reason) {
         return new FilterParser.FilterSyntaxException(
                 "Failed to coerce value \"%s\" for selector \"%s\": strconv.%s: parsing \"%s\": %s"
                         .formatted(
-                                match.value(), match.selectorText(), function, match.value(), why));
+                                match.value(),
+                                match.selectorText(),
+                                function,
+                                match.value(),
+                                reason));
     }
 
-    private static void only(Match match, Operator... allowed)
+    private static void requireOperator(Match match, Operator... allowed)
             throws FilterParser.FilterSyntaxException {
         if (!List.of(allowed).contains(match.operator())) {
             throw wrongOperator(match);
@@ -282,7 +291,7 @@ public final class Filter {
                         .formatted(match.operatorText(), match.selectorText()));
     }
 
-    private static FilterParser.FilterSyntaxException notValid(Match match) {
+    private static FilterParser.FilterSyntaxException invalidSelector(Match match) {
         return new FilterParser.FilterSyntaxException(
                 "Selector \"%s\" is not valid".formatted(match.selectorText()));
     }

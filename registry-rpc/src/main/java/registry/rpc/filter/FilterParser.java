@@ -49,7 +49,7 @@ final class FilterParser {
                             + "|\"(?<text>(?:[^\"\\\\]++|\\\\[ntr\"\\\\])*+)\""
                             + "|==|!=|[().\\[\\]]");
 
-    private static final Pattern BLANKS = Pattern.compile("[ \\t\\r\\n]*");
+    private static final Pattern WHITESPACE = Pattern.compile("[ \\t\\r\\n]*");
 
     /**
      * The tokens that can follow a selector. If one of them follows {@code not}, then {@code not}
@@ -61,7 +61,7 @@ final class FilterParser {
     private enum Type {
         NAME,
         VALUE,
-        SIGN,
+        SYMBOL,
         END
     }
 
@@ -70,7 +70,7 @@ final class FilterParser {
      *
      * @param offset the position in the filter at which the token starts
      */
-    private record Token(Type type, String text, int at) {
+    private record Token(Type type, String text, int offset) {
         /**
          * Returns whether this token is the given keyword or symbol. A quoted string never matches.
          */
@@ -104,25 +104,26 @@ final class FilterParser {
 
     private static List<Token> tokens(String text) throws FilterSyntaxException {
         var tokens = new ArrayList<Token>();
-        Matcher blanks = BLANKS.matcher(text);
+        Matcher whitespace = WHITESPACE.matcher(text);
         Matcher token = TOKEN.matcher(text);
-        int at = 0;
-        while (blanks.region(at, text.length()).lookingAt() && blanks.end() < text.length()) {
-            at = blanks.end();
-            if (!token.region(at, text.length()).lookingAt()) {
+        int offset = 0;
+        while (whitespace.region(offset, text.length()).lookingAt()
+                && whitespace.end() < text.length()) {
+            offset = whitespace.end();
+            if (!token.region(offset, text.length()).lookingAt()) {
                 throw new FilterSyntaxException(
-                        "character %d: invalid token; values must be quoted".formatted(at + 1));
+                        "character %d: invalid token; values must be quoted".formatted(offset + 1));
             }
             String quoted = token.group("text");
             String value = quoted == null ? token.group("raw") : quoted.translateEscapes();
             if (token.group("name") != null) {
-                tokens.add(new Token(Type.NAME, token.group(), at));
+                tokens.add(new Token(Type.NAME, token.group(), offset));
             } else if (token.group("number") != null || value != null) {
-                tokens.add(new Token(Type.VALUE, value == null ? token.group() : value, at));
+                tokens.add(new Token(Type.VALUE, value == null ? token.group() : value, offset));
             } else {
-                tokens.add(new Token(Type.SIGN, token.group(), at));
+                tokens.add(new Token(Type.SYMBOL, token.group(), offset));
             }
-            at = token.end();
+            offset = token.end();
         }
         tokens.add(new Token(Type.END, "", text.length()));
         return tokens;
@@ -229,14 +230,14 @@ final class FilterParser {
     }
 
     private boolean take(String word) {
-        boolean there = peek().is(word);
-        next += there ? 1 : 0;
-        return there;
+        boolean found = peek().is(word);
+        next += found ? 1 : 0;
+        return found;
     }
 
-    private String take(Type type, String what) throws FilterSyntaxException {
+    private String take(Type type, String description) throws FilterSyntaxException {
         if (peek().type() != type) {
-            throw expected(what);
+            throw expected(description);
         }
         return tokens.get(next++).text();
     }
@@ -247,12 +248,12 @@ final class FilterParser {
         }
     }
 
-    private FilterSyntaxException expected(String what) {
+    private FilterSyntaxException expected(String description) {
         return new FilterSyntaxException(
                 "character %d: expected %s, found %s"
                         .formatted(
-                                peek().at() + 1,
-                                what,
+                                peek().offset() + 1,
+                                description,
                                 peek().type() == Type.END
                                         ? "end of input"
                                         : '"' + peek().text() + '"'));

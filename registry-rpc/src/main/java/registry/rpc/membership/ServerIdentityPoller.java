@@ -163,7 +163,7 @@ public final class ServerIdentityPoller implements AutoCloseable {
 
         @Override
         public void request(PeerConnection.Request request) {
-            request.refuse("this connection does not accept requests");
+            request.reject("this connection does not accept requests");
         }
 
         @Override

@@ -34,21 +34,21 @@ final class Connections implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
 
     /** The maximum number of incoming connections. */
-    static final int MAX = Math.min(4096, FileDescriptorLimit.share(3));
+    static final int MAX_INCOMING = Math.min(4096, FileDescriptorLimit.share(3));
 
-    private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long TICK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    private static final long PING_NANOS = TimeUnit.MILLISECONDS.toNanos(2_500);
+    private static final long OUTGOING_PING_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2_500);
 
     /**
      * The ping interval on the accepting side. It is longer than on the dialing side, so that the
      * two sides do not always ping at the same time.
      */
-    private static final long DIALLED_PING_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long INCOMING_PING_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(5);
-    private static final long HEARD_NANOS = TimeUnit.SECONDS.toNanos(3);
-    private static final long PAUSED_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long READ_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long RECENT_ACTIVITY_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long PROCESS_PAUSE_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Supplier<String> cluster;
     private final Keyring keys;
@@ -64,7 +64,7 @@ final class Connections implements AutoCloseable {
      * The reason for the last rejected handshake with each address. A successful handshake removes
      * the entry.
      */
-    private final Map<InetAddress, String> refusals =
+    private final Map<InetAddress, String> rejectionReasons =
             Collections.synchronizedMap(new LruMap<>(256));
 
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
@@ -93,8 +93,8 @@ final class Connections implements AutoCloseable {
         return closed;
     }
 
-    void handshakeBegins(Socket socket, long limitNanos) {
-        handshakes.put(socket, System.nanoTime() + limitNanos);
+    void registerHandshake(Socket socket, long timeoutNanos) {
+        handshakes.put(socket, System.nanoTime() + timeoutNanos);
     }
 
     PeerHandshake handshake(Protocol protocol, String to) {
@@ -103,33 +103,35 @@ final class Connections implements AutoCloseable {
     }
 
     /** Returns whether a peer's handshake is for this node and, if required, for its cluster. */
-    boolean isForUs(PeerHandshake handshake, Protocol protocol) {
-        return isOwnCluster(handshake.cluster(), protocol)
+    boolean isForLocalNode(PeerHandshake handshake, Protocol protocol) {
+        return matchesLocalCluster(handshake.cluster(), protocol)
                 && (handshake.to().isEmpty() || handshake.to().equals(protocol.self()));
     }
 
-    private boolean isOwnCluster(String peerCluster, Protocol protocol) {
+    private boolean matchesLocalCluster(String peerCluster, Protocol protocol) {
         return !protocol.isClusterScoped() || peerCluster.equals(cluster.get());
     }
 
     /** Returns whether this node has changed its cluster since the connection was opened. */
     boolean isObsolete(PeerConnection connection) {
-        return !isOwnCluster(connection.cluster(), connection.protocol());
+        return !matchesLocalCluster(connection.cluster(), connection.protocol());
     }
 
     /**
      * Rejects a connection if the same peer ID is already active on another host, which indicates a
      * cloned data directory.
      */
-    void refuseCopy(String peer, Socket socket) throws HandshakeRejectedException {
+    void rejectClonedPeer(String peer, Socket socket) throws HandshakeRejectedException {
         PeerConnection known = onePerPeer.get(peer);
-        if (known != null && known.isFromElsewhere(socket, System.nanoTime() - HEARD_NANOS)) {
+        if (known != null
+                && known.isActiveOnOtherHost(
+                        socket, System.nanoTime() - RECENT_ACTIVITY_WINDOW_NANOS)) {
             throw new HandshakeRejectedException(
                     "peer uses a copy of the data directory of the server at " + known.host());
         }
     }
 
-    boolean isReachedBy(String peer) {
+    boolean hasIncomingConnection(String peer) {
         return onePerPeer.containsKey(peer);
     }
 
@@ -142,32 +144,32 @@ final class Connections implements AutoCloseable {
      * @throws SocketTimeoutException if the handshake has timed out
      */
     PeerConnection start(
-            PeerHandshake theirs,
+            PeerHandshake peerHandshake,
             Protocol protocol,
             PeerStream stream,
             @Nullable Role role,
-            Runnable ended)
+            Runnable onClose)
             throws IOException {
         if (handshakes.remove(stream.socket()) == null) {
             throw new SocketTimeoutException("handshake timed out");
         }
-        String peer = theirs.from();
+        String peer = peerHandshake.from();
         var self = new PeerConnection[1];
         var connection =
                 new PeerConnection(
-                        theirs,
+                        peerHandshake,
                         protocol,
                         stream,
                         role == Role.SERVER,
                         () -> {
                             open.remove(self[0]);
                             onePerPeer.remove(peer, self[0]);
-                            ended.run();
+                            onClose.run();
                         },
-                        role == null ? PING_NANOS : DIALLED_PING_NANOS);
+                        role == null ? OUTGOING_PING_INTERVAL_NANOS : INCOMING_PING_INTERVAL_NANOS);
         self[0] = connection;
-        refusals.remove(stream.socket().getInetAddress());
-        if (role != null && protocol.isOfServers()) {
+        rejectionReasons.remove(stream.socket().getInetAddress());
+        if (role != null && protocol.isServerOnly()) {
             // Close the old connection first, so that the handler sees it close before the first
             // frame of the new one.
             PeerConnection old = onePerPeer.put(peer, connection);
@@ -210,31 +212,31 @@ final class Connections implements AutoCloseable {
      * Records and logs a rejected handshake. Each reason is logged at most once per 30 seconds and
      * address, because the dialing side retries indefinitely.
      */
-    void warn(String what, Exception why, Socket socket) {
-        refusals.put(socket.getInetAddress(), String.valueOf(why.getMessage()));
+    void reportRejection(String event, Exception error, Socket socket) {
+        rejectionReasons.put(socket.getInetAddress(), String.valueOf(error.getMessage()));
         // Text after a colon may be controlled by the peer, so it is excluded from the rate limit
         // key.
-        String reason = String.valueOf(why.getMessage()).split(":", 2)[0];
+        String reason = String.valueOf(error.getMessage()).split(":", 2)[0];
         if (warnings.allows(socket.getInetAddress() + " " + reason)) {
             LOG.warn(
                     "{}: address={} error=\"{}\"",
-                    what,
+                    event,
                     socket.getRemoteSocketAddress(),
-                    why.getMessage());
+                    error.getMessage());
         }
     }
 
-    String refusal(InetAddress address) {
-        return refusals.getOrDefault(address, "");
+    String rejectionReason(InetAddress address) {
+        return rejectionReasons.getOrDefault(address, "");
     }
 
     private void tickLoop() {
-        long planned = System.nanoTime();
+        long scheduledNanos = System.nanoTime();
         while (!closed) {
             long now = System.nanoTime();
-            tick(planned, now);
-            planned = now + TICK_NANOS;
-            LockSupport.parkNanos(TICK_NANOS);
+            tick(scheduledNanos, now);
+            scheduledNanos = now + TICK_INTERVAL_NANOS;
+            LockSupport.parkNanos(TICK_INTERVAL_NANOS);
         }
     }
 
@@ -244,23 +246,23 @@ final class Connections implements AutoCloseable {
      * @param scheduledNanos the time for which this call was scheduled. A long delay means that
      *     this process was paused, which does not count against the peers.
      */
-    void tick(long planned, long now) {
+    void tick(long scheduledNanos, long now) {
         for (PeerConnection connection : open) {
-            if (now - planned > PAUSED_NANOS) {
-                connection.resetSilence(now);
+            if (now - scheduledNanos > PROCESS_PAUSE_THRESHOLD_NANOS) {
+                connection.resetReadTimeout(now);
             }
             try {
                 if (isObsolete(connection)) {
                     connection.close(new IOException("the local cluster ID has changed"));
                 }
-                connection.tick(now, SILENT_NANOS);
+                connection.tick(now, READ_TIMEOUT_NANOS);
             } catch (RuntimeException e) {
                 // A handler that fails must not stop the timer of the other connections.
                 LOG.error("connection handler failed: peer={}", connection.peer(), e);
             }
         }
-        handshakes.forEach((socket, end) -> {
-            if (now - end > 0 && handshakes.remove(socket) != null) {
+        handshakes.forEach((socket, deadlineNanos) -> {
+            if (now - deadlineNanos > 0 && handshakes.remove(socket) != null) {
                 discard(socket);
             }
         });

@@ -79,7 +79,7 @@ public final class PeerConnection {
     public final class Request {
         private final long id;
         private final byte type;
-        private final AtomicBoolean answered = new AtomicBoolean();
+        private final AtomicBoolean responded = new AtomicBoolean();
         private byte[] body = ByteArrays.NONE;
 
         /**
@@ -88,7 +88,7 @@ public final class PeerConnection {
          */
         private ClientQuota.@Nullable Permit permit;
 
-        private @Nullable ApiException fault;
+        private @Nullable ApiException readError;
 
         private Request(long id, byte type) {
             this.id = id;
@@ -96,22 +96,22 @@ public final class PeerConnection {
         }
 
         private void read(int length) throws IOException {
-            if (length <= SMALL_BODY && activeBytes.get() <= SMALL_BODY) {
+            if (length <= SMALL_BODY_BYTES && activeBytes.get() <= SMALL_BODY_BYTES) {
                 body = readBody(length);
                 return;
             }
             if (length > protocol.handler().maxRequestBytes()) {
                 in.skipNBytes(length);
-                fault = new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large");
+                readError = new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large");
                 return;
             }
             try {
-                permit = requests.take(address(), length);
+                permit = requestQuota.acquire(address(), length);
                 permits.add(permit);
                 body = readBody(length);
             } catch (ApiException e) {
                 in.skipNBytes(length);
-                fault = e;
+                readError = e;
             } catch (InterruptedException e) {
                 throw new InterruptedIOException();
             }
@@ -128,8 +128,8 @@ public final class PeerConnection {
          *     memory quota
          */
         public byte[] body() {
-            if (fault != null) {
-                throw fault;
+            if (readError != null) {
+                throw readError;
             }
             return body;
         }
@@ -142,20 +142,20 @@ public final class PeerConnection {
          * Sends the reply without blocking. If the send queue is full, the connection is closed, so
          * that the peer does not wait for a reply that was dropped.
          */
-        public void reply(byte[] answer) {
-            if (answer.length > protocol.maxFrameBytes() - HEAD) {
-                refuse("response too large");
+        public void reply(byte[] response) {
+            if (response.length > protocol.maxFrameBytes() - HEADER_BYTES) {
+                reject("response too large");
                 return;
             }
-            answer(REPLY, answer);
+            respond(REPLY, response);
         }
 
-        public void refuse(String why) {
-            answer(REFUSAL, why.getBytes(StandardCharsets.UTF_8));
+        public void reject(String reason) {
+            respond(REJECTION, reason.getBytes(StandardCharsets.UTF_8));
         }
 
-        private void answer(byte kind, byte[] bytes) {
-            if (!answered.compareAndSet(false, true)) {
+        private void respond(byte kind, byte[] bytes) {
+            if (!responded.compareAndSet(false, true)) {
                 return;
             }
             if (!send(kind, id, type, bytes, 0) && isOpen()) {
@@ -176,21 +176,21 @@ public final class PeerConnection {
     private static final byte PONG = 1;
     private static final byte REQUEST = 2;
     private static final byte REPLY = 3;
-    private static final byte REFUSAL = 4;
-    private static final int LENGTH = 4;
-    private static final int HEAD = 10;
-    private static final int SMALL_BUFFER = 8 << 10;
-    private static final int LARGE_BUFFER = 128 << 10;
-    private static final int SMALL_BODY = 16 << 10;
-    private static final int MAX_ACTIVE = 12_000;
+    private static final byte REJECTION = 4;
+    private static final int LENGTH_BYTES = 4;
+    private static final int HEADER_BYTES = 10;
+    private static final int INITIAL_BUFFER_BYTES = 8 << 10;
+    private static final int MAX_RETAINED_BUFFER_BYTES = 128 << 10;
+    private static final int SMALL_BODY_BYTES = 16 << 10;
+    private static final int MAX_ACTIVE_REQUESTS = 12_000;
 
     /** The factor by which the ping interval is extended while a connection is idle. */
-    private static final int REST = 16;
+    private static final int IDLE_PING_FACTOR = 16;
 
     private final String peer;
     private final String cluster;
     private final int featureLevel;
-    private final boolean ofServer;
+    private final boolean fromServer;
     private final Protocol protocol;
 
     /**
@@ -202,9 +202,9 @@ public final class PeerConnection {
     private final DataInputStream in;
     private final OutputStream out;
     private final @Nullable GossipKey key;
-    private final Runnable ended;
-    private final long pingNanos;
-    private final ClientQuota requests;
+    private final Runnable onClose;
+    private final long pingIntervalNanos;
+    private final ClientQuota requestQuota;
 
     /** The quota permits of the requests that have not been replied to yet. */
     private final Set<ClientQuota.Permit> permits = ConcurrentHashMap.newKeySet();
@@ -215,11 +215,11 @@ public final class PeerConnection {
     private final AtomicLong activeBytes = new AtomicLong();
     private final AtomicReference<@Nullable Exception> closed = new AtomicReference<>();
     private final ReentrantLock lock = new ReentrantLock();
-    private final Condition filled = lock.newCondition();
-    private final Condition room = lock.newCondition();
+    private final Condition notEmpty = lock.newCondition();
+    private final Condition notFull = lock.newCondition();
 
     @GuardedBy("lock")
-    private ByteArrayOutputStream queue = new ByteArrayOutputStream(SMALL_BUFFER);
+    private ByteArrayOutputStream queue = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
 
     /**
      * The {@link System#nanoTime} at which the last complete frame arrived. A partial frame does
@@ -228,7 +228,7 @@ public final class PeerConnection {
     private volatile long lastRead = System.nanoTime();
 
     /** Whether a request or a ping has been sent since the last frame arrived. */
-    private volatile boolean awaited;
+    private volatile boolean expectingResponse;
 
     private long lastPing;
 
@@ -244,22 +244,22 @@ public final class PeerConnection {
             PeerHandshake handshake,
             Protocol protocol,
             PeerStream stream,
-            boolean ofServer,
-            Runnable ended,
-            long pingNanos) {
+            boolean fromServer,
+            Runnable onClose,
+            long pingIntervalNanos) {
         this.peer = handshake.from();
         this.cluster = handshake.cluster();
         this.featureLevel = handshake.featureLevel();
-        this.ofServer = ofServer;
+        this.fromServer = fromServer;
         this.protocol = protocol;
         this.socket = stream.socket();
         this.in = new DataInputStream(stream.in());
         this.out = stream.out();
         this.key = stream.key();
-        this.ended = ended;
-        this.pingNanos = pingNanos;
-        this.requests =
-                protocol.isOfServers() ? ClientQuota.RAFT_REQUESTS : ClientQuota.RPC_REQUESTS;
+        this.onClose = onClose;
+        this.pingIntervalNanos = pingIntervalNanos;
+        this.requestQuota =
+                protocol.isServerOnly() ? ClientQuota.RAFT_REQUESTS : ClientQuota.RPC_REQUESTS;
     }
 
     void start() {
@@ -296,8 +296,8 @@ public final class PeerConnection {
      * Returns whether this is an incoming connection from a peer that was admitted with the server
      * role.
      */
-    public boolean isOfServer() {
-        return ofServer;
+    public boolean isFromServer() {
+        return fromServer;
     }
 
     /** Returns the peer's IP address. */
@@ -323,15 +323,15 @@ public final class PeerConnection {
         long id = ids.incrementAndGet();
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
         Pending call = new Pending(deadline, new CompletableFuture<>());
-        await(System.nanoTime());
+        expectResponse(System.nanoTime());
         // Register the call first, because the reply may arrive before send() returns.
         pending.put(id, call);
         if (!send(REQUEST, id, type, body, waitMillis) && pending.remove(id) != null) {
-            Exception why = closed.get();
+            Exception cause = closed.get();
             call.reply.completeExceptionally(
-                    why == null
+                    cause == null
                             ? new RequestRejectedException("no room in the send queue for " + peer)
-                            : why);
+                            : cause);
         }
         return call.reply;
     }
@@ -340,35 +340,35 @@ public final class PeerConnection {
      * Records that a response is expected. On an idle connection this also restarts the read
      * timeout, because the peer had no reason to send anything.
      */
-    private void await(long now) {
-        if (isResting()) {
+    private void expectResponse(long now) {
+        if (isIdle()) {
             lastRead = now;
         }
-        awaited = true;
+        expectingResponse = true;
     }
 
     private boolean send(byte kind, long id, byte type, byte[] body, long waitMillis) {
-        int need = LENGTH + HEAD + body.length;
-        if (need - LENGTH > protocol.maxFrameBytes()) {
+        int frameBytes = LENGTH_BYTES + HEADER_BYTES + body.length;
+        if (frameBytes - LENGTH_BYTES > protocol.maxFrameBytes()) {
             return false;
         }
         lock.lock();
         try {
-            long left = TimeUnit.MILLISECONDS.toNanos(waitMillis);
-            while (isOpen() && (long) queue.size() + need > protocol.maxQueueBytes()) {
-                if (left <= 0) {
+            long remainingNanos = TimeUnit.MILLISECONDS.toNanos(waitMillis);
+            while (isOpen() && (long) queue.size() + frameBytes > protocol.maxQueueBytes()) {
+                if (remainingNanos <= 0) {
                     return false;
                 }
-                left = room.awaitNanos(left);
+                remainingNanos = notFull.awaitNanos(remainingNanos);
             }
             if (!isOpen()) {
                 return false;
             }
-            ByteBuffer head = ByteBuffer.allocate(LENGTH + HEAD);
-            head.putInt(need - LENGTH).put(kind).putLong(id).put(type);
-            queue.writeBytes(head.array());
+            ByteBuffer header = ByteBuffer.allocate(LENGTH_BYTES + HEADER_BYTES);
+            header.putInt(frameBytes - LENGTH_BYTES).put(kind).putLong(id).put(type);
+            queue.writeBytes(header.array());
             queue.writeBytes(body);
-            filled.signal();
+            notEmpty.signal();
             return true;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -379,7 +379,7 @@ public final class PeerConnection {
     }
 
     private void writeLoop() {
-        var mine = new ByteArrayOutputStream(SMALL_BUFFER);
+        var batch = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
         try {
             while (true) {
                 lock.lock();
@@ -388,21 +388,21 @@ public final class PeerConnection {
                         if (!isOpen()) {
                             return;
                         }
-                        filled.await();
+                        notEmpty.await();
                     }
                     ByteArrayOutputStream full = queue;
-                    queue = mine;
-                    mine = full;
-                    room.signalAll();
+                    queue = batch;
+                    batch = full;
+                    notFull.signalAll();
                 } finally {
                     lock.unlock();
                 }
-                mine.writeTo(out);
+                batch.writeTo(out);
                 out.flush();
-                if (mine.size() > LARGE_BUFFER) {
-                    mine = new ByteArrayOutputStream(SMALL_BUFFER);
+                if (batch.size() > MAX_RETAINED_BUFFER_BYTES) {
+                    batch = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
                 }
-                mine.reset();
+                batch.reset();
             }
         } catch (IOException | InterruptedException e) {
             close(e);
@@ -425,9 +425,10 @@ public final class PeerConnection {
     }
 
     private void readFrame() throws IOException {
-        int length = in.readInt() - HEAD;
-        if (length < 0 || length > protocol.maxFrameBytes() - HEAD) {
-            throw new ProtocolException("invalid frame length: " + (length + HEAD) + " bytes");
+        int length = in.readInt() - HEADER_BYTES;
+        if (length < 0 || length > protocol.maxFrameBytes() - HEADER_BYTES) {
+            throw new ProtocolException(
+                    "invalid frame length: " + (length + HEADER_BYTES) + " bytes");
         }
         byte kind = in.readByte();
         long id = in.readLong();
@@ -442,12 +443,12 @@ public final class PeerConnection {
             in.skipNBytes(length); // The call is no longer pending.
         }
         lastRead = System.nanoTime();
-        awaited = false;
+        expectingResponse = false;
         switch (kind) {
             case PING -> send(PONG, 0, (byte) 0, ByteArrays.NONE, 0);
             case PONG -> {}
             case REQUEST -> accept(request);
-            case REPLY, REFUSAL -> {
+            case REPLY, REJECTION -> {
                 Pending call = pending.remove(id);
                 if (call == null) {
                     // The call has already timed out.
@@ -474,10 +475,10 @@ public final class PeerConnection {
     }
 
     private void accept(Request request) {
-        boolean tooMany = active.incrementAndGet() > MAX_ACTIVE;
+        boolean tooMany = active.incrementAndGet() > MAX_ACTIVE_REQUESTS;
         boolean tooMuch = activeBytes.addAndGet(request.body.length) > protocol.maxQueueBytes();
         if (tooMany || tooMuch) {
-            request.refuse("busy");
+            request.reject("busy");
         } else {
             protocol.handler().request(request);
         }
@@ -488,34 +489,34 @@ public final class PeerConnection {
      * idle, also closes it if no frame has arrived for {@code readTimeoutNanos}. Called by the
      * timer thread of {@link Connections}.
      */
-    void tick(long now, long silentNanos) {
+    void tick(long now, long readTimeoutNanos) {
         pending.forEach((id, call) -> {
             if (now - call.deadline >= 0 && pending.remove(id) != null) {
                 call.reply.completeExceptionally(
                         new TimeoutException("timed out waiting for a reply from " + peer));
             }
         });
-        boolean rests = isResting();
-        long pause = rests ? REST * pingNanos : pingNanos;
-        long silence = now - lastRead;
-        if (!rests && silence > silentNanos) {
+        boolean idle = isIdle();
+        long intervalNanos = idle ? IDLE_PING_FACTOR * pingIntervalNanos : pingIntervalNanos;
+        long sinceLastReadNanos = now - lastRead;
+        if (!idle && sinceLastReadNanos > readTimeoutNanos) {
             close(new SocketTimeoutException(peer + " is not responding"));
-        } else if (silence > pause && now - lastPing > pause) {
+        } else if (sinceLastReadNanos > intervalNanos && now - lastPing > intervalNanos) {
             lastPing = now;
-            await(now);
+            expectResponse(now);
             send(PING, 0, (byte) 0, ByteArrays.NONE, 0);
         }
     }
 
-    private boolean isResting() {
-        return !protocol.isOfServers() && !awaited;
+    private boolean isIdle() {
+        return !protocol.isServerOnly() && !expectingResponse;
     }
 
     /**
      * Returns whether this connection is open, has received a frame after {@code since}, and is to
      * a different host than {@code other}.
      */
-    boolean isFromElsewhere(Socket other, long since) {
+    boolean isActiveOnOtherHost(Socket other, long since) {
         return isOpen() && lastRead - since > 0 && !host().equals(host(other));
     }
 
@@ -533,7 +534,7 @@ public final class PeerConnection {
      * Restarts the read timeout after a pause of this process, during which no frames could be
      * read.
      */
-    void resetSilence(long now) {
+    void resetReadTimeout(long now) {
         lastRead = now;
     }
 
@@ -541,26 +542,26 @@ public final class PeerConnection {
      * Closes the connection and fails all pending calls with {@code cause}. May be called on any
      * thread and does not block.
      */
-    public void close(Exception why) {
-        if (!closed.compareAndSet(null, why)) {
+    public void close(Exception cause) {
+        if (!closed.compareAndSet(null, cause)) {
             return;
         }
         IOUtils.closeQuietly(socket);
         lock.lock();
         try {
             queue = new ByteArrayOutputStream(0);
-            filled.signal();
-            room.signalAll();
+            notEmpty.signal();
+            notFull.signalAll();
         } finally {
             lock.unlock();
         }
         for (Long id : pending.keySet()) {
             Pending call = pending.remove(id);
             if (call != null) {
-                call.reply.completeExceptionally(why);
+                call.reply.completeExceptionally(cause);
             }
         }
-        ended.run();
+        onClose.run();
         protocol.handler().closed(this);
     }
 }

@@ -25,24 +25,24 @@ import registry.rpc.encryption.Keyring;
  */
 public final class PeerDialer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
-    private static final int CONNECT_MILLIS = 1000;
-    private static final long MIN_PAUSE_MILLIS = 20;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1000;
+    private static final long MIN_RECONNECT_DELAY_MILLIS = 20;
 
     /**
      * The initial handshake timeout. It doubles after each failure, so that an overloaded peer is
      * not burdened with handshakes that never complete.
      */
-    private static final long HANDSHAKE_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long INITIAL_HANDSHAKE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    static final long MAX_HANDSHAKE_NANOS = TimeUnit.SECONDS.toNanos(12);
+    static final long MAX_HANDSHAKE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(12);
 
     private final Connections connections;
     private final @Nullable TransportTls tls;
     private final Keyring keys;
-    private final String to;
+    private final String peerId;
     private final Protocol protocol;
     private final Supplier<@Nullable InetSocketAddress> address;
-    private final long maxPauseMillis;
+    private final long maxReconnectDelayMillis;
     private final Semaphore wake = new Semaphore(0);
     private volatile @Nullable PeerConnection current;
     private volatile boolean closed;
@@ -51,24 +51,26 @@ public final class PeerDialer implements AutoCloseable {
             Connections connections,
             @Nullable TransportTls tls,
             Keyring keys,
-            String to,
+            String peerId,
             Protocol protocol,
             Supplier<@Nullable InetSocketAddress> address,
-            long maxPauseMillis) {
+            long maxReconnectDelayMillis) {
         this.connections = connections;
         this.tls = tls;
         this.keys = keys;
-        this.to = to;
+        this.peerId = peerId;
         this.protocol = protocol;
         this.address = address;
-        this.maxPauseMillis = maxPauseMillis;
+        this.maxReconnectDelayMillis = maxReconnectDelayMillis;
         Thread.ofVirtual().name("transport-dial").start(this::loop);
     }
 
     /** Returns the open connection, or null if there is none. */
     public @Nullable PeerConnection connection() {
-        PeerConnection now = current;
-        return now != null && now.isOpen() && !connections.isObsolete(now) ? now : null;
+        PeerConnection connection = current;
+        return connection != null && connection.isOpen() && !connections.isObsolete(connection)
+                ? connection
+                : null;
     }
 
     /**
@@ -82,11 +84,11 @@ public final class PeerDialer implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        end();
+        closeConnection();
         wake.release();
     }
 
-    private void end() {
+    private void closeConnection() {
         PeerConnection last = current;
         if (last != null) {
             last.close(new IOException("connection closed locally"));
@@ -94,32 +96,35 @@ public final class PeerDialer implements AutoCloseable {
     }
 
     private void loop() {
-        long pause = MIN_PAUSE_MILLIS;
-        long limit = HANDSHAKE_NANOS;
+        long delayMillis = MIN_RECONNECT_DELAY_MILLIS;
+        long timeoutNanos = INITIAL_HANDSHAKE_TIMEOUT_NANOS;
         try {
             while (!connections.isClosed() && !closed) {
                 try {
-                    PeerConnection dialled = connect(limit);
-                    current = dialled;
-                    pause = MIN_PAUSE_MILLIS;
-                    limit = HANDSHAKE_NANOS;
-                    while (dialled.isOpen() && !closed) {
+                    PeerConnection connection = connect(timeoutNanos);
+                    current = connection;
+                    delayMillis = MIN_RECONNECT_DELAY_MILLIS;
+                    timeoutNanos = INITIAL_HANDSHAKE_TIMEOUT_NANOS;
+                    while (connection.isOpen() && !closed) {
                         wake.acquire();
                     }
                 } catch (IOException | RuntimeException e) {
-                    LOG.debug("failed to connect to peer: peer={} error=\"{}\"", to, e.toString());
-                    limit = Math.min(2 * limit, MAX_HANDSHAKE_NANOS);
+                    LOG.debug(
+                            "failed to connect to peer: peer={} error=\"{}\"",
+                            peerId,
+                            e.toString());
+                    timeoutNanos = Math.min(2 * timeoutNanos, MAX_HANDSHAKE_TIMEOUT_NANOS);
                 }
                 // Add jitter of 50% in either direction, so that peers do not retry in lockstep.
                 wake.tryAcquire(
-                        pause / 2 + ThreadLocalRandom.current().nextLong(pause),
+                        delayMillis / 2 + ThreadLocalRandom.current().nextLong(delayMillis),
                         TimeUnit.MILLISECONDS);
                 wake.drainPermits();
-                pause = Math.min(maxPauseMillis, pause * 2);
+                delayMillis = Math.min(maxReconnectDelayMillis, delayMillis * 2);
             }
-            end();
+            closeConnection();
         } catch (InterruptedException e) {
-            LOG.debug("dialer interrupted: peer={}", to);
+            LOG.debug("dialer interrupted: peer={}", peerId);
         }
     }
 
@@ -127,19 +132,19 @@ public final class PeerDialer implements AutoCloseable {
      * Reads the peer's handshake. A peer that rejects this agent closes the connection without a
      * response, and so does a node other than the expected one.
      */
-    private PeerHandshake answer(PeerStream stream, Socket socket) throws IOException {
+    private PeerHandshake readPeerHandshake(PeerStream stream, Socket socket) throws IOException {
         try {
             return stream.readHandshake();
         } catch (EOFException | SocketException e) {
-            boolean isUnknown = stream.tls() != null && tls != null && !tls.hasCertificate();
-            if ((to.isEmpty() || isUnknown) && !socket.isClosed()) {
+            boolean lacksCertificate = stream.tls() != null && tls != null && !tls.hasCertificate();
+            if ((peerId.isEmpty() || lacksCertificate) && !socket.isClosed()) {
                 throw new HandshakeRejectedException(
                         stream.tls() == null
                                 ? "the peer closed the connection during the handshake; if it sets "
                                         + "encrypt, configure the same key; if it sets verify_incoming, configure"
                                         + " ca_file and verify_outgoing"
                                 : "the peer closed the connection after the TLS handshake; see its log, and check that both have the same encrypt key"
-                                        + (isUnknown
+                                        + (lacksCertificate
                                                 ? "; servers need cert_file and key_file"
                                                 : ""));
             }
@@ -147,36 +152,36 @@ public final class PeerDialer implements AutoCloseable {
         }
     }
 
-    private PeerConnection connect(long limitNanos) throws IOException {
-        InetSocketAddress at = address.get();
-        if (at == null) {
+    private PeerConnection connect(long timeoutNanos) throws IOException {
+        InetSocketAddress remoteAddress = address.get();
+        if (remoteAddress == null) {
             throw new ConnectException("the peer's address is unknown");
         }
         var socket = new Socket();
-        connections.handshakeBegins(socket, limitNanos);
+        connections.registerHandshake(socket, timeoutNanos);
         boolean started = false;
         try {
             socket.setTcpNoDelay(true);
-            socket.connect(at, CONNECT_MILLIS);
+            socket.connect(remoteAddress, CONNECT_TIMEOUT_MILLIS);
             PeerStream stream = PeerStream.dial(socket, tls, keys);
-            stream.write(connections.handshake(protocol, to));
-            PeerHandshake theirs = answer(stream, socket);
-            if (!connections.isForUs(theirs, protocol)
-                    || !to.isEmpty() && !theirs.from().equals(to)) {
-                throw new ProtocolException("unexpected node or cluster at " + at);
+            stream.write(connections.handshake(protocol, peerId));
+            PeerHandshake peerHandshake = readPeerHandshake(stream, socket);
+            if (!connections.isForLocalNode(peerHandshake, protocol)
+                    || !peerId.isEmpty() && !peerHandshake.from().equals(peerId)) {
+                throw new ProtocolException("unexpected node or cluster at " + remoteAddress);
             }
             PeerConnection connection =
-                    connections.start(theirs, protocol, stream, null, this::wake);
+                    connections.start(peerHandshake, protocol, stream, null, this::wake);
             started = true;
             return connection;
         } catch (SSLException e) {
             // With TLS 1.3, the peer's rejection of this agent's certificate arrives on the first
             // read.
-            HandshakeRejectedException rejection = Objects.requireNonNull(tls).refusal(e);
-            connections.warn("failed to connect to peer", rejection, socket);
+            HandshakeRejectedException rejection = Objects.requireNonNull(tls).toRejection(e);
+            connections.reportRejection("failed to connect to peer", rejection, socket);
             throw rejection;
         } catch (HandshakeRejectedException e) {
-            connections.warn("failed to connect to peer", e, socket);
+            connections.reportRejection("failed to connect to peer", e, socket);
             throw e;
         } finally {
             if (!started) {

@@ -40,10 +40,14 @@ record PeerHandshake(byte protocol, String cluster, String from, String to, int 
                     "unsupported handshake version " + version + ", expected " + VERSION);
         }
         return new PeerHandshake(
-                in.readByte(), text(in), text(in), text(in), in.readUnsignedByte());
+                in.readByte(),
+                readString(in),
+                readString(in),
+                readString(in),
+                in.readUnsignedByte());
     }
 
-    private static String text(DataInputStream in) throws IOException {
+    private static String readString(DataInputStream in) throws IOException {
         byte[] bytes = new byte[in.readUnsignedByte()];
         in.readFully(bytes);
         return new String(bytes, StandardCharsets.UTF_8);

@@ -74,7 +74,7 @@ record PeerStream(
             in.reset();
             return null;
         }
-        Session session = Handshake.answer(context, keys, in, out);
+        Session session = Handshake.accept(context, keys, in, out);
         if (session == null) {
             throw new EOFException("the peer only probed the port");
         }
@@ -84,8 +84,8 @@ record PeerStream(
     /** Authenticates an outgoing connection. Blocks. */
     static PeerStream dial(Socket socket, @Nullable TransportTls tls, Keyring keys)
             throws IOException {
-        boolean usesTls = tls != null && tls.isSpokenToOthers();
-        boolean offersKey = usesTls ? keys.isOn() : !keys.speaksPlain();
+        boolean usesTls = tls != null && tls.isUsedForOutgoing();
+        boolean offersKey = usesTls ? keys.isEnabled() : !keys.sendsPlaintext();
         KeyHandshake handshake =
                 (context, in, out) ->
                         offersKey ? Handshake.dial(context, keys.all(), in, out) : null;

@@ -27,7 +27,7 @@ public record Protocol(
         int maxFrameBytes,
         int maxQueueBytes,
         ThreadFactory threads,
-        Role needs,
+        Role requiredRole,
         boolean isClusterScoped,
         int featureLevel) {
     /** Creates a protocol that only members of the same cluster use. */
@@ -38,15 +38,15 @@ public record Protocol(
             int maxFrameBytes,
             int maxQueueBytes,
             ThreadFactory threads,
-            Role needs) {
-        this(id, self, handler, maxFrameBytes, maxQueueBytes, threads, needs, true, 0);
+            Role requiredRole) {
+        this(id, self, handler, maxFrameBytes, maxQueueBytes, threads, requiredRole, true, 0);
     }
 
     /**
      * Returns whether only servers may use this protocol. If so, a new incoming connection replaces
      * the peer's previous one, and connections are pinged at the full rate even when idle.
      */
-    boolean isOfServers() {
-        return needs == Role.SERVER;
+    boolean isServerOnly() {
+        return requiredRole == Role.SERVER;
     }
 }

@@ -36,9 +36,9 @@ import registry.rpc.encryption.Keyring;
 public final class Transport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Transport.class);
 
-    private static final int MAX_PER_CLIENT = 256;
+    private static final int MAX_CONNECTIONS_PER_CLIENT = 256;
     private static final int BACKLOG = 512;
-    private static final long ACCEPT_PAUSE_NANOS = 20_000_000;
+    private static final long ACCEPT_RETRY_DELAY_NANOS = 20_000_000;
 
     private final Connections connections;
     private final Map<Byte, Protocol> protocols = new ConcurrentHashMap<>();
@@ -64,7 +64,8 @@ public final class Transport implements AutoCloseable {
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
         this.connections = new Connections(cluster, keys);
         this.incoming =
-                new ConnectionLimiter<>(Connections.MAX, MAX_PER_CLIENT, connections::discard);
+                new ConnectionLimiter<>(
+                        Connections.MAX_INCOMING, MAX_CONNECTIONS_PER_CLIENT, connections::discard);
         this.tls = tls;
         this.keys = keys;
     }
@@ -74,14 +75,15 @@ public final class Transport implements AutoCloseable {
     }
 
     /** Starts listening and returns the bound address. Port 0 selects a free port. */
-    public InetSocketAddress listen(InetSocketAddress at) throws IOException {
+    public InetSocketAddress listen(InetSocketAddress address) throws IOException {
         var socket = new ServerSocket();
         socket.setReuseAddress(true);
         try {
-            socket.bind(at, BACKLOG);
+            socket.bind(address, BACKLOG);
         } catch (IOException e) {
             socket.close();
-            throw new ListenException("ports.server", "tcp", at.getHostString(), at.getPort(), e);
+            throw new ListenException(
+                    "ports.server", "tcp", address.getHostString(), address.getPort(), e);
         }
         listener = socket;
         acceptor =
@@ -99,22 +101,22 @@ public final class Transport implements AutoCloseable {
             } catch (IOException e) {
                 // Keep accepting after a short delay. The process may be temporarily out of file
                 // descriptors.
-                LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
+                LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
             }
         }
     }
 
     private void accept(Socket socket) throws IOException {
-        if (!incoming.take(socket.getInetAddress(), socket)) {
+        if (!incoming.tryAcquire(socket.getInetAddress(), socket)) {
             socket.close();
             return;
         }
-        connections.handshakeBegins(socket, PeerDialer.MAX_HANDSHAKE_NANOS);
+        connections.registerHandshake(socket, PeerDialer.MAX_HANDSHAKE_TIMEOUT_NANOS);
         Thread.ofVirtual().name("transport-handshake").start(() -> handshake(socket));
     }
 
-    private void leave(Socket socket) {
-        incoming.leave(socket.getInetAddress(), socket);
+    private void releaseSlot(Socket socket) {
+        incoming.release(socket.getInetAddress(), socket);
     }
 
     private void handshake(Socket socket) {
@@ -123,23 +125,23 @@ public final class Transport implements AutoCloseable {
             socket.setTcpNoDelay(true);
             PeerStream stream = PeerStream.accept(socket, tls, keys);
             Role role = admit(stream);
-            PeerHandshake theirs = stream.readHandshake();
-            Protocol protocol = protocols.get(theirs.protocol());
-            if (protocol == null || !connections.isForUs(theirs, protocol)) {
+            PeerHandshake peerHandshake = stream.readHandshake();
+            Protocol protocol = protocols.get(peerHandshake.protocol());
+            if (protocol == null || !connections.isForLocalNode(peerHandshake, protocol)) {
                 throw new ProtocolException(
                         "handshake is for an unknown protocol, another cluster or another node");
             }
-            if (role.compareTo(protocol.needs()) < 0) {
+            if (role.compareTo(protocol.requiredRole()) < 0) {
                 throw new HandshakeRejectedException(
                         role == Role.CLIENT
                                 ? "the peer has no certificate, so it is admitted only as a client agent of this datacenter"
                                 : "Raft requires a server certificate, but the peer has a client certificate");
             }
-            if (protocol.isOfServers()) {
-                connections.refuseCopy(theirs.from(), socket);
+            if (protocol.isServerOnly()) {
+                connections.rejectClonedPeer(peerHandshake.from(), socket);
             }
-            stream.write(connections.handshake(protocol, theirs.from()));
-            connections.start(theirs, protocol, stream, role, () -> leave(socket));
+            stream.write(connections.handshake(protocol, peerHandshake.from()));
+            connections.start(peerHandshake, protocol, stream, role, () -> releaseSlot(socket));
             started = true;
         } catch (IOException | RuntimeException e) {
             LOG.debug(
@@ -147,11 +149,11 @@ public final class Transport implements AutoCloseable {
                     socket.getRemoteSocketAddress(),
                     e.toString());
             if (e instanceof HandshakeRejectedException) {
-                connections.warn("rejected incoming connection", e, socket);
+                connections.reportRejection("rejected incoming connection", e, socket);
             }
         } finally {
             if (!started) {
-                leave(socket);
+                releaseSlot(socket);
                 connections.discard(socket);
             }
         }
@@ -190,27 +192,29 @@ public final class Transport implements AutoCloseable {
      * @param maxReconnectDelayMillis the upper limit of the reconnect backoff, before jitter
      */
     public PeerDialer dial(
-            String to,
+            String peerId,
             Protocol protocol,
             Supplier<@Nullable InetSocketAddress> address,
-            long maxPauseMillis) {
-        return new PeerDialer(connections, tls, keys, to, protocol, address, maxPauseMillis);
+            long maxReconnectDelayMillis) {
+        return new PeerDialer(
+                connections, tls, keys, peerId, protocol, address, maxReconnectDelayMillis);
     }
 
     /** Returns whether a peer has an incoming connection that uses a server-only protocol. */
-    public boolean isReachedBy(String peer) {
-        return connections.isReachedBy(peer);
+    public boolean hasIncomingConnection(String peer) {
+        return connections.hasIncomingConnection(peer);
     }
 
     /**
      * Returns the reason why the latest handshake with one of these addresses was rejected, or
      * empty if none was rejected.
      */
-    public Optional<String> refusal(Collection<String> addresses) {
+    public Optional<String> rejectionReason(Collection<String> addresses) {
         return addresses.stream()
                 .map(address ->
-                        connections.refusal(IpAddresses.socketAddress(address).getAddress()))
-                .filter(why -> !why.isEmpty())
+                        connections.rejectionReason(
+                                IpAddresses.socketAddress(address).getAddress()))
+                .filter(reason -> !reason.isEmpty())
                 .findFirst();
     }
 

@@ -116,7 +116,7 @@ public final class TransportTls {
         suites = CipherSuites.enabled(context(), config.cipherSuites);
         // Under the C1 compiler, ChaCha20 needs a third of AES-GCM's CPU for large messages.
         Arrays.sort(suites, Comparator.comparing(suite -> !suite.contains("CHACHA20")));
-        warn();
+        warnIfCertificateInvalid();
     }
 
     private TransportTls(TransportTls files, String serverName) {
@@ -132,7 +132,7 @@ public final class TransportTls {
      *
      * @param name the expected server name, or an empty string to accept any name
      */
-    public TransportTls to(String name) {
+    public TransportTls forServerName(String name) {
         return new TransportTls(this, config.serverName.isEmpty() ? "" : name);
     }
 
@@ -142,8 +142,8 @@ public final class TransportTls {
      */
     public void reload(Config next) {
         try {
-            loaded.set(loaded.get().renewed(next.files(), TlsFiles.Trust.CA));
-            warn();
+            loaded.set(loaded.get().reload(next.files(), TlsFiles.Trust.CA));
+            warnIfCertificateInvalid();
         } catch (IOException e) {
             LOG.error(
                     "failed to reload RPC certificates, keeping the previous ones: error=\"{}\"",
@@ -156,13 +156,13 @@ public final class TransportTls {
         return loaded.get();
     }
 
-    private void warn() {
+    private void warnIfCertificateInvalid() {
         loaded.get()
-                .fault(Instant.now())
-                .ifPresent(fault ->
+                .validityError(Instant.now())
+                .ifPresent(problem ->
                         LOG.warn(
                                 "other nodes will reject the RPC certificate: reason=\"{}\"",
-                                fault));
+                                problem));
     }
 
     private SSLContext context() {
@@ -173,7 +173,7 @@ public final class TransportTls {
         return config.admission(keyring);
     }
 
-    boolean isSpokenToOthers() {
+    boolean isUsedForOutgoing() {
         return config.verifyOutgoing;
     }
 
@@ -187,12 +187,12 @@ public final class TransportTls {
      *
      * @param consumed the bytes that have already been read from the socket
      */
-    SSLSocket accept(Socket plain, byte[] read) throws IOException {
+    SSLSocket accept(Socket plain, byte[] consumed) throws IOException {
         var socket =
                 (SSLSocket)
                         context()
                                 .getSocketFactory()
-                                .createSocket(plain, new ByteArrayInputStream(read), false);
+                                .createSocket(plain, new ByteArrayInputStream(consumed), false);
         socket.setEnabledProtocols(protocols());
         socket.setEnabledCipherSuites(suites);
         if (config.allowAgents) {
@@ -203,8 +203,8 @@ public final class TransportTls {
         try {
             socket.startHandshake();
         } catch (SSLException e) {
-            awaitEnd(plain);
-            throw refusal(e);
+            awaitPeerClose(plain);
+            throw toRejection(e);
         }
         return socket;
     }
@@ -213,10 +213,10 @@ public final class TransportTls {
      * Waits for a rejected peer to close the connection. Closing it here with unread data would
      * send a TCP reset, and the peer could lose the TLS alert that explains the rejection.
      */
-    private static void awaitEnd(Socket refused) {
+    private static void awaitPeerClose(Socket socket) {
         try {
-            refused.shutdownOutput();
-            refused.getInputStream().transferTo(OutputStream.nullOutputStream());
+            socket.shutdownOutput();
+            socket.getInputStream().transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
             // The peer has closed the connection, or the handshake has timed out.
         }
@@ -226,25 +226,25 @@ public final class TransportTls {
      * Converts a TLS failure to an exception whose message refers to the relevant configuration
      * settings.
      */
-    HandshakeRejectedException refusal(SSLException failure) {
-        String why = String.valueOf(failure.getMessage());
-        if (why.contains("fatal alert")) {
-            why =
+    HandshakeRejectedException toRejection(SSLException failure) {
+        String reason = String.valueOf(failure.getMessage());
+        if (reason.contains("fatal alert")) {
+            reason =
                     config.certificate == null
                             ? "the peer requires a client certificate; set cert_file and key_file, or"
                                     + " set auto_encrypt.allow_tls on the servers"
                             : loaded.get()
-                                    .fault(Instant.now())
+                                    .validityError(Instant.now())
                                     .orElse(
                                             "the peer rejected the certificate in %s (%s)"
                                                     .formatted(
                                                             config.certificate,
-                                                            why.substring(
-                                                                    why.lastIndexOf(' ') + 1)));
+                                                            reason.substring(
+                                                                    reason.lastIndexOf(' ') + 1)));
         }
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             String message = String.valueOf(cause.getMessage());
-            String fault =
+            String problem =
                     switch (cause) {
                         case CertificateExpiredException e -> "has expired: " + message;
                         case CertificateNotYetValidException e -> "is not valid yet: " + message;
@@ -253,9 +253,9 @@ public final class TransportTls {
                                 "is not valid for " + serverName;
                         default -> "";
                     };
-            why = fault.isEmpty() ? why : "the peer's certificate " + fault;
+            reason = problem.isEmpty() ? reason : "the peer's certificate " + problem;
         }
-        return new HandshakeRejectedException("TLS handshake failed: " + why);
+        return new HandshakeRejectedException("TLS handshake failed: " + reason);
     }
 
     private String[] protocols() {
@@ -283,20 +283,20 @@ public final class TransportTls {
         try {
             socket.startHandshake();
         } catch (SSLException e) {
-            throw refusal(e);
+            throw toRejection(e);
         }
         return socket;
     }
 
     /** Classifies the certificate that an incoming peer presented, if any. */
     Admission.Tls classify(SSLSocket peer) throws IOException {
-        X509Certificate shown = certificate(peer);
-        if (shown == null) {
+        X509Certificate presented = certificate(peer);
+        if (presented == null) {
             return Admission.Tls.NO_CERTIFICATE;
         }
         try {
-            Collection<List<?>> names = shown.getSubjectAlternativeNames();
-            return names != null && names.stream().anyMatch(this::isServers)
+            Collection<List<?>> names = presented.getSubjectAlternativeNames();
+            return names != null && names.stream().anyMatch(this::isServerName)
                     ? Admission.Tls.SERVER_CERTIFICATE
                     : Admission.Tls.CLIENT_CERTIFICATE;
         } catch (CertificateParsingException e) {
@@ -304,7 +304,7 @@ public final class TransportTls {
         }
     }
 
-    private boolean isServers(List<?> name) {
+    private boolean isServerName(List<?> name) {
         return name.getFirst().equals(DNS_NAME)
                 && config.serverName.equalsIgnoreCase(String.valueOf(name.get(1)));
     }

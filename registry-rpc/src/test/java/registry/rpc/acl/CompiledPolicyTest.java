@@ -50,7 +50,7 @@ final class CompiledPolicyTest {
             Resource resource, AccessLevel access, String name, boolean allowed) {
         CompiledPolicy rules = CompiledPolicy.of(Rule.parse(POLICY), false);
 
-        assertThat(rules.allow(new Permission(resource, access, name))).isEqualTo(allowed);
+        assertThat(rules.allows(new Permission(resource, access, name))).isEqualTo(allowed);
     }
 
     @ParameterizedTest
@@ -58,16 +58,16 @@ final class CompiledPolicyTest {
     void deniesPrefixPermissionWhenNestedRuleIsWeaker(String prefix, boolean allowed) {
         CompiledPolicy rules = CompiledPolicy.of(Rule.parse(POLICY), false);
 
-        assertThat(rules.allowBelow(Permission.write(Resource.KEY, prefix))).isEqualTo(allowed);
+        assertThat(rules.allowsPrefix(Permission.write(Resource.KEY, prefix))).isEqualTo(allowed);
     }
 
     @Test
     void defaultAllowDoesNotCoverAclResource() {
         CompiledPolicy open = CompiledPolicy.of(List.of(), true);
 
-        assertThat(open.allow(Permission.write(Resource.KEY, "x"))).isTrue();
-        assertThat(open.allow(Permission.read(Resource.ACL, ""))).isFalse();
-        assertThat(CompiledPolicy.ALL.allow(Permission.write(Resource.ACL, ""))).isTrue();
+        assertThat(open.allows(Permission.write(Resource.KEY, "x"))).isTrue();
+        assertThat(open.allows(Permission.read(Resource.ACL, ""))).isFalse();
+        assertThat(CompiledPolicy.ALL.allows(Permission.write(Resource.ACL, ""))).isTrue();
     }
 
     @Test
@@ -83,7 +83,7 @@ final class CompiledPolicyTest {
                 Rule deciding =
                         new ResolvedToken("a", policies, DefaultPolicy.ALLOW, "")
                                 .rules()
-                                .deciding(Permission.read(Resource.KEY, "a"));
+                                .decidingRule(Permission.read(Resource.KEY, "a"));
 
                 assertThat(deciding.access()).hasToString(order[strong]);
             }
@@ -136,13 +136,13 @@ final class CompiledPolicyTest {
         CompiledPolicy rules =
                 new ResolvedToken("warned", policies, DefaultPolicy.WARN, "").rules();
 
-        assertThat(rules.allow(Permission.read(Resource.KEY, "a"))).isTrue();
-        assertThat(rules.allow(Permission.write(Resource.KEY, "a"))).isTrue();
-        assertThat(rules.allowBelow(Permission.write(Resource.KEY, "b/"))).isTrue();
+        assertThat(rules.allows(Permission.read(Resource.KEY, "a"))).isTrue();
+        assertThat(rules.allows(Permission.write(Resource.KEY, "a"))).isTrue();
+        assertThat(rules.allowsPrefix(Permission.write(Resource.KEY, "b/"))).isTrue();
 
         assertThat(AclDenials.all())
                 .filteredOn(denial -> denial.accessorId().equals("warned"))
-                .extracting(AclDenials.Refusal::rule)
+                .extracting(AclDenials.Denial::rule)
                 .containsExactlyInAnyOrder(
                         "key \"a\" { policy = \"write\" }",
                         "key_prefix \"b/\" { policy = \"write\" }");
@@ -176,7 +176,7 @@ final class CompiledPolicyTest {
             AccessLevel required = AccessLevel.values()[1 + random.nextInt(3)];
             String name = name(random);
 
-            assertThat(compiled.allow(new Permission(Resource.KEY, required, name)))
+            assertThat(compiled.allows(new Permission(Resource.KEY, required, name)))
                     .as("%s %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(naive(rules, name, allowed).compareTo(required) >= 0);
             // Rule names have at most 3 letters and never contain "c", so names of up to 4 letters
@@ -184,7 +184,7 @@ final class CompiledPolicyTest {
             boolean everywhere =
                     names(name, 4)
                             .allMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
-            assertThat(compiled.allowBelow(new Permission(Resource.KEY, required, name)))
+            assertThat(compiled.allowsPrefix(new Permission(Resource.KEY, required, name)))
                     .as("%s below %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(everywhere);
         }

@@ -29,7 +29,7 @@ class KeyringTest {
 
     @Test
     void disablesEncryptionWithoutKey() throws IOException {
-        assertThat(open("").isOn()).isFalse();
+        assertThat(open("").isEnabled()).isFalse();
         assertThat(file()).doesNotExist();
     }
 
@@ -39,7 +39,7 @@ class KeyringTest {
         assertThatThrownBy(() -> Keyring.of(strict, file()))
                 .hasMessageContaining("encrypt_verify_incoming", "there is no key");
         open(ONE);
-        assertThat(Keyring.of(strict, file()).isOn())
+        assertThat(Keyring.of(strict, file()).isEnabled())
                 .as("the keyring file alone supplies the key")
                 .isTrue();
     }

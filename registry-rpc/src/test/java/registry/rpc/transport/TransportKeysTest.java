@@ -94,7 +94,8 @@ class TransportKeysTest {
         Transport transport = transport(client);
         PeerDialer peer = transport.dial("", echo(), () -> at, 100);
         await().untilAsserted(() ->
-                assertThat(transport.connections().refusal(at.getAddress())).contains(reason));
+                assertThat(transport.connections().rejectionReason(at.getAddress()))
+                        .contains(reason));
         assertThat(peer.connection()).isNull();
     }
 

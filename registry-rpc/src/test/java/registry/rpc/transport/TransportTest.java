@@ -63,7 +63,7 @@ class TransportTest {
     private void respond(PeerConnection.Request request) {
         switch (request.type()) {
             case 1 -> request.reply(request.body());
-            case 2 -> request.refuse("no");
+            case 2 -> request.reject("no");
             default -> held.add(request);
         }
     }
@@ -285,7 +285,7 @@ class TransportTest {
             try {
                 respond(request);
             } catch (ApiException e) {
-                request.refuse(e.text());
+                request.reject(e.text());
             }
         }
 

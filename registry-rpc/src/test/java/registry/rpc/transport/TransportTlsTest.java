@@ -139,7 +139,7 @@ class TransportTlsTest {
     private void assertRejectedWithReason(PeerDialer peer, InetSocketAddress at, String reason) {
         await().atMost(Duration.ofSeconds(20))
                 .untilAsserted(() ->
-                        assertThat(clientTransport.connections().refusal(at.getAddress()))
+                        assertThat(clientTransport.connections().rejectionReason(at.getAddress()))
                                 .contains(reason));
         assertThat(peer.connection()).isNull();
         assertThat(requestCount).hasValue(0);

@@ -238,7 +238,7 @@ public record AclEndpoint(
     ApiResponse bootstrap(State state, Authorizer caller, ServerRequest request) {
         AclReplicator now = copier.get();
         if (now != null) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "the first token is created in datacenter " + now.status().sourceDatacenter());
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
@@ -269,7 +269,7 @@ public record AclEndpoint(
         caller.require(WRITE);
         AclReplicator now = copier.get();
         if (now == null) {
-            throw ApiException.refused("this datacenter has its own tokens");
+            throw ApiException.rejected("this datacenter has its own tokens");
         }
         now.accept();
         return ApiResponse.json(request, true);
@@ -302,7 +302,7 @@ public record AclEndpoint(
                     known != null
                             && wanted != null
                             && wanted != AccessLevel.DENY
-                            && rules.allow(new Permission(known, wanted, segment)));
+                            && rules.allows(new Permission(known, wanted, segment)));
         }
     }
 
@@ -332,7 +332,7 @@ public record AclEndpoint(
      */
     private static ReadPlan tokens(ServerRequest request) {
         if (TOKEN_FILTERS.stream().filter(name -> !request.first(name).isEmpty()).count() > 1) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "can only filter by one of policy, role, serviceName, or methodName at a time");
         }
         return read(

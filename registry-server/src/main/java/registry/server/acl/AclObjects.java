@@ -75,7 +75,7 @@ public final class AclObjects {
         private String id(StateView state, String id, String named) {
             R object = find(state, id, named);
             if (object == null) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "No such ACL %s with %s \"%s\"",
                         word(), id.isEmpty() ? "name" : "ID", id.isEmpty() ? named : id);
             }
@@ -98,8 +98,8 @@ public final class AclObjects {
                 object.createIndex() == 0 && before != null
                         ? before.createIndex()
                         : object.createIndex();
-        byte[] hash = Sha256.start().digest(Json.write(object.stamped("", 0, 0)));
-        return object.stamped(
+        byte[] hash = Sha256.newDigest().digest(Json.write(object.withHashAndIndexes("", 0, 0)));
+        return object.withHashAndIndexes(
                 Base64.getEncoder().encodeToString(hash),
                 created == 0 ? tx.index() : created,
                 tx.index());
@@ -107,7 +107,7 @@ public final class AclObjects {
 
     /** The object without a CreateIndex: only imports choose one. */
     static <R extends AclObject<R>> R withoutIndex(R object) {
-        return object.stamped(object.hash(), 0, object.modifyIndex());
+        return object.withHashAndIndexes(object.hash(), 0, object.modifyIndex());
     }
 
     /** The token with links by ID; see {@link Kind#linked}. */

@@ -60,7 +60,7 @@ public sealed interface AclOp<T> extends Op<T> {
         void requireAllowed(StateView state) {
             long last = state.index(AclTables.BOOTSTRAP);
             if (reset != 0 && reset != last) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Invalid bootstrap reset index (specified %d, reset index: %d)",
                         reset, last);
             }
@@ -92,10 +92,10 @@ public sealed interface AclOp<T> extends Op<T> {
         @Override
         public String apply(Tx tx) {
             if (tx.get(AclTables.TOKENS, AclTables.key(token)) != null) {
-                throw ApiException.refused("Invalid Token: AccessorID is already in use");
+                throw ApiException.rejected("Invalid Token: AccessorID is already in use");
             }
             if (AclTables.isSecretInUse(tx, token.secretId())) {
-                throw ApiException.refused("Invalid Token: SecretID is already in use");
+                throw ApiException.rejected("Invalid Token: SecretID is already in use");
             }
             return shown(tx, AclTables.put(tx, AclObjects.linked(tx, token), deadline(tx)));
         }
@@ -111,18 +111,18 @@ public sealed interface AclOp<T> extends Op<T> {
         public String apply(Tx tx) {
             StoredToken before = tx.get(AclTables.TOKENS, AclTables.key(token));
             if (before == null || before.isExpired(tx.time())) {
-                throw ApiException.refused("Cannot find token \"" + token.accessorId() + '"');
+                throw ApiException.rejected("Cannot find token \"" + token.accessorId() + '"');
             }
             AclToken old = before.token();
             if (!token.secretId().isEmpty() && !token.secretId().equals(old.secretId())) {
-                throw ApiException.refused("Changing a tokens SecretID is not permitted");
+                throw ApiException.rejected("Changing a tokens SecretID is not permitted");
             }
             if (token.local() != old.local()) {
-                throw ApiException.refused("cannot toggle local mode of " + old.accessorId());
+                throw ApiException.rejected("cannot toggle local mode of " + old.accessorId());
             }
             if (!token.expirationTime().isEmpty()
                     && !token.expirationTime().equals(old.expirationTime())) {
-                throw ApiException.refused("Cannot change expiration time of " + old.accessorId());
+                throw ApiException.rejected("Cannot change expiration time of " + old.accessorId());
             }
             AclToken changed =
                     token.with(
@@ -161,11 +161,11 @@ public sealed interface AclOp<T> extends Op<T> {
             AclPolicy before = tx.get(AclTables.POLICIES, policy.id());
             boolean management = policy.id().equals(AclTables.MANAGEMENT);
             if (management && before != null && !policy.rules().equals(before.rules())) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Changing the Rules for the builtin global-management policy is not permitted");
             }
             if (management && !policy.datacenters().isEmpty()) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Changing the Datacenters of the builtin global-management policy is not permitted");
             }
             return put(tx, AclObjects.POLICY, policy, create);
@@ -238,11 +238,11 @@ public sealed interface AclOp<T> extends Op<T> {
         String name = kind.name().apply(object);
         R before = tx.get(kind.table(), id);
         if (!create && before == null) {
-            throw ApiException.refused("cannot find %s %s", kind.word(), id);
+            throw ApiException.rejected("cannot find %s %s", kind.word(), id);
         }
         R named = kind.find(tx, "", name);
         if (named != null && !kind.table().key().apply(named).equals(id)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Invalid %1$s: A %1$s with Name \"%2$s\" already exists", kind.title(), name);
         }
         R stored = AclTables.put(tx, kind.table(), object);

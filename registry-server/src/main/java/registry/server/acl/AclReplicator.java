@@ -120,7 +120,7 @@ public final class AclReplicator implements AutoCloseable {
     /** Waits for the next change, there or here, and makes up for it. */
     void copy() throws InterruptedException {
         if (primary.secret().get().isEmpty()) {
-            throw ApiException.refused("acl.tokens.replication is not set");
+            throw ApiException.rejected("acl.tokens.replication is not set");
         }
         // What has changed here may be a conflict that is solved.
         boolean unchanged = compared == store.current().index(TokenResolver.SCOPE);
@@ -140,7 +140,7 @@ public final class AclReplicator implements AutoCloseable {
     private synchronized void requireSameCluster(String now) {
         offered = now;
         if (!accepted.equals(now) && ReplicatedAclTable.isStranger(store.current(), now)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "datacenter %s was founded anew, restored or bootstrapped again, and may lack tokens: to take over what it has now, call registry acl replication -accept"
                             .formatted(primary.name()));
         }

@@ -111,7 +111,7 @@ public final class AclRequestParser {
                             ? Long.parseLong(Files.readString(resetFile).strip())
                             : 0);
         } catch (IOException | NumberFormatException e) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "%s must contain the reset index and nothing else: %s", resetFile, e);
         }
     }
@@ -130,10 +130,10 @@ public final class AclRequestParser {
                 body -> {
                     Duration lifetime = body.optional("ExpirationTTL", Duration.class);
                     if (!body.text("Rules").isEmpty()) {
-                        throw ApiException.refused("Rules cannot be specified for this token");
+                        throw ApiException.rejected("Rules cannot be specified for this token");
                     }
                     if (!body.text("AuthMethod").isEmpty()) {
-                        throw ApiException.refused(
+                        throw ApiException.rejected(
                                 "AuthMethod field is disallowed outside of Login");
                     }
                     AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
@@ -173,7 +173,7 @@ public final class AclRequestParser {
     private static AclToken existing(State state, ServerRequest request) {
         AclToken token = AclTables.token(state, Keys.fold(request.name()));
         if (token == null) {
-            throw ApiException.refused("Cannot find token \"" + request.name() + '"');
+            throw ApiException.rejected("Cannot find token \"" + request.name() + '"');
         }
         return Json.read(Json.write(AclObjects.shown(state, token)), AclToken.class);
     }
@@ -182,14 +182,15 @@ public final class AclRequestParser {
         return () -> {
             String accessorId = Keys.fold(request.name());
             if (!Keys.isUuid(accessorId)) {
-                throw ApiException.refused("Accessor ID is missing or an invalid UUID");
+                throw ApiException.rejected("Accessor ID is missing or an invalid UUID");
             }
             if (accessorId.equals(Authorizer.ANONYMOUS)) {
-                throw ApiException.refused("Delete operation not permitted on the anonymous token");
+                throw ApiException.rejected(
+                        "Delete operation not permitted on the anonymous token");
             }
             AclToken own = AclTables.bySecret(state, request.token());
             if (own != null && AclTables.key(own).equals(accessorId)) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Deletion of the request's authorization token is not permitted");
             }
             return new AclOp.DeleteTokens(List.of(accessorId));
@@ -244,7 +245,7 @@ public final class AclRequestParser {
             return given.isZero() ? null : given;
         }
         if (!given.isZero()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Token Expiration TTL and Expiration Time cannot both be set");
         }
         try {
@@ -259,7 +260,7 @@ public final class AclRequestParser {
     private static void requireBounds(Duration lifetime) {
         boolean isShort = lifetime.compareTo(SHORTEST) < 0;
         if (isShort || lifetime.compareTo(LONGEST) > 0) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "ExpirationTime cannot be %s than %s in the future (was %s)",
                     isShort ? "less" : "more",
                     GoDuration.format(isShort ? SHORTEST : LONGEST),
@@ -273,10 +274,10 @@ public final class AclRequestParser {
             return UUID.randomUUID().toString();
         }
         if (!Keys.isUuid(wanted)) {
-            throw ApiException.refused("Invalid Token: " + field + " is not a valid UUID");
+            throw ApiException.rejected("Invalid Token: " + field + " is not a valid UUID");
         }
         if (wanted.startsWith(RESERVED)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Invalid Token: %s: UUIDs with the prefix \"%s\" are reserved",
                     field, RESERVED);
         }
@@ -290,7 +291,7 @@ public final class AclRequestParser {
             if (request.name().equals(AclTables.READ_ONLY.id())
                     && !(policy.rules().equals(AclTables.READ_ONLY.rules())
                             && policy.datacenters().isEmpty())) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Changing the Rules or Datacenters of the builtin builtin/global-read-only policy is not permitted");
             }
             requireName(POLICY_NAME, "Policy", policy.name());
@@ -305,7 +306,7 @@ public final class AclRequestParser {
         return () -> {
             String builtin = BUILTIN.get(request.name());
             if (builtin != null) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Delete operation not permitted on the builtin %s policy", builtin);
             }
             return new AclOp.DeletePolicy(request.name());
@@ -335,10 +336,10 @@ public final class AclRequestParser {
 
     private static void requireName(Pattern form, String kind, String name) {
         if (name.isEmpty()) {
-            throw ApiException.refused("Invalid " + kind + ": no Name is set");
+            throw ApiException.rejected("Invalid " + kind + ": no Name is set");
         }
         if (!form.matcher(name).matches()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Invalid %s: invalid Name. Only alphanumeric characters, '-' and '_' are allowed",
                     kind);
         }

@@ -87,7 +87,7 @@ public final class AclTables {
     }
 
     private static <R extends AclObject<R>> R changed(R row, TableDef.RestoreOffset into) {
-        return row.stamped(row.hash(), row.createIndex(), into.index());
+        return row.withHashAndIndexes(row.hash(), row.createIndex(), into.index());
     }
 
     static String text(List<Rule> rules) {

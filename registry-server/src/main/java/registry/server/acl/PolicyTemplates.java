@@ -81,7 +81,7 @@ public final class PolicyTemplates {
         for (NodeIdentity identity : grants.nodeIdentities()) {
             requireName("Node identity", "node name", identity.nodeName());
             if (identity.datacenter().isEmpty()) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "Node identity is missing the datacenter field on this token");
             }
         }
@@ -90,7 +90,7 @@ public final class PolicyTemplates {
             if (template.equals(SERVICE) || template.equals(NODE)) {
                 requireName("Templated policy", "name", name(policy));
             } else if (!FIXED.containsKey(template)) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "templated policy: no such template \"" + template + '"');
             }
         }
@@ -98,10 +98,10 @@ public final class PolicyTemplates {
 
     private static void requireName(String kind, String field, String name) {
         if (name.isEmpty()) {
-            throw ApiException.refused("%s is missing the %s field on this token", kind, field);
+            throw ApiException.rejected("%s is missing the %s field on this token", kind, field);
         }
         if (!NAME.matcher(name).matches()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "%s \"%s\" has an invalid name. Only alphanumeric characters, '-' and '_' are allowed",
                     kind, name);
         }

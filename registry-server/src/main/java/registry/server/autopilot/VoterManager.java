@@ -255,7 +255,7 @@ final class VoterManager {
 
     void remove(JraftNode node, String raftId) {
         if (!newPlanner(node, Map.of()).hasQuorumWithout(raftId)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "cannot remove the server: the remaining responsive voters would not form a quorum");
         }
         node.members().change(new MemberChange.RemoveVoter(raftId));
@@ -284,7 +284,7 @@ final class VoterManager {
     /** Transfers leadership as described in {@link Consensus#transferLeadership}. */
     void transfer(JraftNode node, String id) {
         if (id.equals(directory.resolve(storage.raftId()).id()) || id.equals(storage.raftId())) {
-            throw ApiException.refused("server \"%s\" is already the leader", id);
+            throw ApiException.rejected("server \"%s\" is already the leader", id);
         }
         String targetRaftId = "";
         for (Peer peer : node.members().peers()) {
@@ -293,15 +293,16 @@ final class VoterManager {
             }
         }
         if (targetRaftId.isEmpty() && !id.isEmpty()) {
-            throw ApiException.refused("no voter has the ID \"%s\"", id);
+            throw ApiException.rejected("no voter has the ID \"%s\"", id);
         }
         if (node.members().aliveVoters().size() < 2) {
-            throw ApiException.refused("cannot transfer leadership: no other voter is responding");
+            throw ApiException.rejected("cannot transfer leadership: no other voter is responding");
         }
         node.transferLeadership(targetRaftId);
         await(() -> isOtherServerLeader(node));
         if (!isOtherServerLeader(node)) {
-            throw ApiException.refused("timed out waiting for the leadership transfer to complete");
+            throw ApiException.rejected(
+                    "timed out waiting for the leadership transfer to complete");
         }
     }
 

@@ -43,7 +43,7 @@ public final class MetadataValidator {
     static void check(String what, @Nullable Map<String, String> meta) {
         fault(meta)
                 .ifPresent(fault -> {
-                    throw ApiException.refused(what + ": " + fault);
+                    throw ApiException.rejected(what + ": " + fault);
                 });
     }
 

@@ -27,7 +27,7 @@ public record RegistrationValidator(
 
     CatalogRegistration complete(CatalogRegistration r) {
         if (r.address().isEmpty() && !r.skipNodeUpdate() && !r.node().isEmpty()) {
-            throw ApiException.refused("Must provide address if SkipNodeUpdate is not set");
+            throw ApiException.rejected("Must provide address if SkipNodeUpdate is not set");
         }
         return CatalogRegistration.on(
                 complete(r.toNode(datacenter)),
@@ -53,10 +53,10 @@ public record RegistrationValidator(
 
     private static void checkNode(String name, String id) {
         if (name.isEmpty()) {
-            throw ApiException.refused("Must provide node");
+            throw ApiException.rejected("Must provide node");
         }
         if (!id.isEmpty() && !Keys.isUuid(id)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     id.length() == Keys.UUID_LENGTH
                             ? "Bad node ID: uuid is improperly formatted"
                             : "Bad node ID: uuid string is wrong length");
@@ -66,10 +66,10 @@ public record RegistrationValidator(
     /** An instance with its defaults. */
     public NodeService complete(String node, NodeService s) {
         if (s.service().isEmpty()) {
-            throw ApiException.refused("Must provide service name with ID");
+            throw ApiException.rejected("Must provide service name with ID");
         }
         if (ANY_ADDRESS.contains(s.address())) {
-            throw ApiException.refused("Invalid service address");
+            throw ApiException.rejected("Invalid service address");
         }
         String id = s.id().isEmpty() ? s.service() : s.id();
         MetadataValidator.check(
@@ -115,12 +115,12 @@ public record RegistrationValidator(
     /** A check with its defaults. */
     public HealthCheck complete(String node, HealthCheck c) {
         if (!c.node().isEmpty() && !Keys.fold(c.node()).equals(Keys.fold(node))) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "check node \"%s\" does not match node \"%s\"", c.node(), node);
         }
         String id = c.checkId().isEmpty() ? c.name() : c.checkId();
         if (id.isEmpty()) {
-            throw ApiException.refused("failed inserting check: Must provide a check ID or name");
+            throw ApiException.rejected("failed inserting check: Must provide a check ID or name");
         }
         return c.with(check -> {
             check.node = node;

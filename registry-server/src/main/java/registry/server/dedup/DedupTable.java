@@ -62,7 +62,7 @@ public final class DedupTable {
         if (id.oldest() < 0
                 || id.number() < id.oldest()
                 || id.number() - id.oldest() >= RequestId.WINDOW) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "this client waits for more than %d writes", RequestId.WINDOW);
         }
         CachedResults known = tx.get(CLIENTS, id.client());
@@ -71,7 +71,7 @@ public final class DedupTable {
                         ? new CachedResults(id.client(), id.oldest(), tx.time(), 0, List.of())
                         : known;
         if (id.number() < client.oldest()) {
-            throw ApiException.refused("this write was answered before, it came too late");
+            throw ApiException.rejected("this write was answered before, it came too late");
         }
         for (CachedResults.Done done : client.done()) {
             if (done.number() == id.number() && done.part() == once.part()) {

@@ -84,7 +84,7 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
                     new ApiException(
                             ApiException.Kind.RESULT_LOST,
                             "the write was applied, but its answer is lost");
-            case ROLLED_BACK -> ApiException.refused("the transaction was rolled back");
+            case ROLLED_BACK -> ApiException.rejected("the transaction was rolled back");
             case REJECTED ->
                     new ApiException(
                             ApiException.Kind.valueOf(type),

@@ -122,7 +122,7 @@ final class CommandCodec {
         if (command[1] != DEDUP_CODE) {
             return readJson(in, typeOf(command[1]));
         }
-        var id = new RequestId(ByteArrays.text(in), in.getLong(), in.getLong());
+        var id = new RequestId(ByteArrays.readString(in), in.getLong(), in.getLong());
         int part = in.getInt();
         return readWrapped(id, part, typeOf(in.get()), in);
     }

@@ -53,7 +53,7 @@ public record KvChanges(Tx tx) {
     private boolean lock(KvWrite write, @Nullable KvPair before) {
         String session = write.session();
         if (session == null || !SessionTable.lives(tx, session)) {
-            throw ApiException.refused("invalid session \"" + session + "\"");
+            throw ApiException.rejected("invalid session \"" + session + "\"");
         }
         if (before != null && before.session() != null) {
             return before.session().equals(session)

@@ -73,7 +73,9 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         public boolean reportsFiltered(
                 CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
             Permission keys = Permission.read(Resource.KEY, request.name());
-            return isPrefixQuery(request) && rules.grantSomeBelow(keys) && !rules.allowBelow(keys);
+            return isPrefixQuery(request)
+                    && rules.grantsAnyWithPrefix(keys)
+                    && !rules.allowsPrefix(keys);
         }
     }
 
@@ -106,7 +108,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     ApiResponse delete(State state, Authorizer caller, ServerRequest request) {
         refuseConflict(request, "recurse", "cas");
         if (request.has("recurse")) {
-            caller.requireBelow(Permission.write(Resource.KEY, request.name()));
+            caller.requirePrefix(Permission.write(Resource.KEY, request.name()));
             return apply(request, new KvWrite(Verb.DELETE_TREE, request.name(), null, 0, 0, null));
         }
         String key = request.name("key name");
@@ -132,7 +134,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     private static String session(ServerRequest request, String param) {
         String session = request.first(param);
         if (session.isEmpty()) {
-            throw ApiException.refused("missing session");
+            throw ApiException.rejected("missing session");
         }
         return session;
     }
@@ -141,7 +143,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         try {
             return request.has(param) ? Long.parseUnsignedLong(request.first(param)) : 0;
         } catch (NumberFormatException e) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Invalid %s: \"%s\", expected a number", param, request.first(param));
         }
     }

@@ -107,7 +107,7 @@ public final class MemoryAdmissionControl implements Proposer {
             smallest = smallest();
         }
         if (isTooMuch(op, smallest)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "no room for more data in the heap of server \"%s\": delete some, or set %s there",
                     smallest.node, HeapMonitor.setting(2 * smallest.max));
         }

@@ -299,7 +299,7 @@ public final class SerfHealthReconciler {
         String node = holder.node();
         String bound = AclTables.boundTo(state, node);
         if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "its node ID %s belongs to node %s, whose agent has another secret; if it was renamed, deregister that node",
                     member.id(), node);
         }

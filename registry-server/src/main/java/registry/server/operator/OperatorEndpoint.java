@@ -132,7 +132,7 @@ public record OperatorEndpoint(
                                         : follower.peer().address().equals(address))
                         .toList();
         if (matches.isEmpty()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "%s \"%s\" was not found in the Raft configuration",
                     byId ? "id" : "address", byId ? id : address);
         }
@@ -142,7 +142,7 @@ public record OperatorEndpoint(
                         .findFirst()
                         .orElse(matches.getFirst());
         if (peer.responsive() && isAlive(peer)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "server \"%s\" is alive and would be added again; run \"registry "
                             + "leave\" on that server instead",
                     peer.peer().node());

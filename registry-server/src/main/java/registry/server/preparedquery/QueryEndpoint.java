@@ -92,7 +92,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         PreparedQuery query = query(request);
         mayWrite(state, caller, query, query.name());
         if (!query.id().isEmpty()) {
-            throw ApiException.refused("ID must be empty when creating a new prepared query");
+            throw ApiException.rejected("ID must be empty when creating a new prepared query");
         }
         check(query);
         String id = UUID.randomUUID().toString();
@@ -133,7 +133,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         Permission right = Permission.write(Resource.QUERY, query.name());
         SessionRow session = state.get(SessionTable.SESSIONS, query.session());
         if (query.isTemplate()) {
-            caller.requireBelow(right, asked);
+            caller.requirePrefix(right, asked);
         } else if (query.name().isEmpty() && session != null) {
             String node = CatalogTable.spelled(state, session.session().node());
             caller.requireEither(Permission.write(Resource.SESSION, node), right, asked);
@@ -158,20 +158,20 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     private static void check(PreparedQuery query) {
         if (query.name().isEmpty() && query.session().isEmpty() && !query.isTemplate()) {
-            throw ApiException.refused(INVALID + "Must be bound to a session");
+            throw ApiException.rejected(INVALID + "Must be bound to a session");
         }
         if (query.token().equals(HIDDEN)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     INVALID
                             + "Bad Token '%s', it looks like a query definition with a redacted token was submitted"
                                     .formatted(HIDDEN));
         }
         if (query.service().service().isEmpty()) {
-            throw ApiException.refused(INVALID + "Must provide a Service name to query");
+            throw ApiException.rejected(INVALID + "Must provide a Service name to query");
         }
         int nearest = query.service().failover().nearestN();
         if (nearest < 0) {
-            throw ApiException.refused(INVALID + "Bad NearestN '" + nearest + "', must be >= 0");
+            throw ApiException.rejected(INVALID + "Bad NearestN '" + nearest + "', must be >= 0");
         }
         checkTtl(query.dns().ttl());
         if (query.isTemplate()) {
@@ -187,13 +187,13 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         try {
             ttl = GoDuration.parse(text);
         } catch (IllegalArgumentException e) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     INVALID
                             + "Bad DNS TTL '%s': time: invalid duration \"%s\""
                                     .formatted(text, text));
         }
         if (ttl.isNegative()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     INVALID + "DNS TTL '%d', must be >=0".formatted(ttl.toNanos()));
         }
     }

@@ -82,7 +82,7 @@ final class QueryExecutor {
         try {
             return limit.isEmpty() ? 0 : Integer.parseInt(limit);
         } catch (NumberFormatException e) {
-            throw ApiException.refused("Bad limit: \"%s\", expected a number", limit);
+            throw ApiException.rejected("Bad limit: \"%s\", expected a number", limit);
         }
     }
 

@@ -26,7 +26,7 @@ import registry.rpc.ServerRequest;
  * @param serverClient this server, which answers everything else alone
  * @param names of the other datacenters, the nearest first
  * @param servers those of one of them
- * @param missing as {@link Datacenters#missing}
+ * @param missing as {@link Datacenters#discoveryError}
  */
 public record QueryFailover(
         ServerClient serverClient,

@@ -46,7 +46,7 @@ public sealed interface QueryOp extends Op<String> {
         String session = query.session();
         if (!session.isEmpty() && !SessionTable.lives(tx, session)) {
             Keys.requireUuid(session, "invalid session");
-            throw ApiException.refused("invalid session \"" + session + "\"");
+            throw ApiException.rejected("invalid session \"" + session + "\"");
         }
         tx.put(QueryTable.QUERIES, query.withIndexes(created, tx.index()));
         tx.bumpIndex(QueryTable.QUERIES.name());
@@ -60,16 +60,16 @@ public sealed interface QueryOp extends Op<String> {
         String name = Keys.fold(query.name());
         if (name.isEmpty()) {
             if (query.isTemplate() && isAnothers(tx, QueryTable.BY_PREFIX, name, query.id())) {
-                throw ApiException.refused("a query template with an empty name already exists");
+                throw ApiException.rejected("a query template with an empty name already exists");
             }
             return;
         }
         if (isAnothers(tx, QueryTable.BY_NAME, name, query.id())) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "name '" + query.name() + "' aliases an existing query name");
         }
         if (QueryTable.get(tx, name) != null) {
-            throw ApiException.refused("name '" + query.name() + "' aliases an existing query ID");
+            throw ApiException.rejected("name '" + query.name() + "' aliases an existing query ID");
         }
     }
 

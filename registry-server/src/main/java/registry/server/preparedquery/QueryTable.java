@@ -56,7 +56,7 @@ public final class QueryTable {
         String name = Keys.fold(idOrName);
         PreparedQuery byId = get(state, name);
         if (byId != null && byId.isTemplate()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "prepared query templates can only be resolved up by name, not by ID");
         }
         PreparedQuery found = byId == null ? first(state, BY_NAME, name) : byId;
@@ -80,7 +80,7 @@ public final class QueryTable {
     static PreparedQuery required(StateView state, String id) {
         PreparedQuery query = get(state, id);
         if (query == null) {
-            throw ApiException.refused("Cannot modify non-existent prepared query: '" + id + "'");
+            throw ApiException.rejected("Cannot modify non-existent prepared query: '" + id + "'");
         }
         return query;
     }

@@ -34,7 +34,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     static QueryTemplate compile(PreparedQuery query) {
         String type = query.template().type();
         if (!type.equals(PreparedQuery.Template.NAME_PREFIX_MATCH)) {
-            throw ApiException.refused(REFUSED + "Bad Template.Type '" + type + "'");
+            throw ApiException.rejected(REFUSED + "Bad Template.Type '" + type + "'");
         }
         var nothing = new TemplateInterpolator("", "", "", List.of());
         var places = new AtomicLong();
@@ -46,14 +46,14 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
                     try {
                         return nothing.fill(text);
                     } catch (IllegalArgumentException e) {
-                        throw ApiException.refused(
+                        throw ApiException.rejected(
                                 REFUSED
                                         + "Bad format '%s' in Service%s: %s"
                                                 .formatted(text, path, e.getMessage()));
                     }
                 });
         if (places.get() > MAX_PLACES) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     REFUSED + "more than " + MAX_PLACES + " places to be filled in");
         }
         return new QueryTemplate(query, regex(query.template().regexp()));
@@ -66,7 +66,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         try {
             return BoundedRegex.compile(regexp);
         } catch (PatternSyntaxException e) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     REFUSED
                             + "Bad Regexp: error parsing regexp: %s: `%s`"
                                     .formatted(e.getDescription(), e.getPattern()));

@@ -303,7 +303,7 @@ public final class JraftNode implements AutoCloseable {
         Status status =
                 node.transferLeadershipTo(id.isEmpty() ? PeerId.ANY_PEER : new PeerId(id, NO_PORT));
         if (!status.isOk()) {
-            throw ApiException.refused(status.getErrorMsg());
+            throw ApiException.rejected(status.getErrorMsg());
         }
         LOG.debug("leadership transfer started: target={}", id.isEmpty() ? "any" : id);
     }

@@ -87,7 +87,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     public void onApply(Iterator entries) {
         long committedNanos = System.nanoTime();
         while (entries.hasNext()) {
-            byte[] command = ByteArrays.rest(entries.getData().duplicate());
+            byte[] command = ByteArrays.readRemaining(entries.getData().duplicate());
             Object result;
             try {
                 result = stateMachine.apply(entries.getIndex(), command);

@@ -237,7 +237,7 @@ final class RaftConnections implements AutoCloseable {
 
     /** Returns whether the peer has an incoming connection to this server's RPC port. */
     boolean hasIncomingConnection(String raftId) {
-        return transport.isReachedBy(raftId);
+        return transport.hasIncomingConnection(raftId);
     }
 
     void register(ReplicatorGroup group) {
@@ -350,7 +350,7 @@ final class RaftConnections implements AutoCloseable {
     private final class OutgoingHandler implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
-            request.refuse("this connection does not accept requests");
+            request.reject("this connection does not accept requests");
         }
 
         @Override
@@ -399,7 +399,7 @@ final class RaftConnections implements AutoCloseable {
             }
             RpcProcessor<?> processor = processors.get(message.getClass().getName());
             if (processor == null) {
-                request.refuse("no handler for message type " + message.getClass().getSimpleName());
+                request.reject("no handler for message type " + message.getClass().getSimpleName());
             } else {
                 started.thenRun(() -> handle(processor, request, message));
             }
@@ -409,11 +409,11 @@ final class RaftConnections implements AutoCloseable {
         private void handle(
                 RpcProcessor<?> processor, PeerConnection.Request request, Message message) {
             if (!raftRunning) {
-                request.refuse("Raft is stopping");
+                request.reject("Raft is stopping");
                 return;
             }
             if (isRaftBlocked.getAsBoolean()) {
-                request.refuse("the disk is stalled");
+                request.reject("the disk is stalled");
                 return;
             }
             Executor executor = processor.executor() == null ? workers : processor.executor();
@@ -431,7 +431,7 @@ final class RaftConnections implements AutoCloseable {
             try {
                 executor.execute(handling);
             } catch (RejectedExecutionException closed) {
-                request.refuse("stopping");
+                request.reject("stopping");
             }
         }
 

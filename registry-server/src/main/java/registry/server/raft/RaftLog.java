@@ -282,7 +282,7 @@ final class RaftLog implements LogStorage {
             entry.setData(in.slice());
             return entry;
         }
-        return V2Decoder.INSTANCE.decode(ByteArrays.rest(in));
+        return V2Decoder.INSTANCE.decode(ByteArrays.readRemaining(in));
     }
 
     private static byte[] key(long index) {

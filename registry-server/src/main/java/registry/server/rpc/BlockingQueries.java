@@ -357,7 +357,7 @@ public final class BlockingQueries implements AutoCloseable {
         ApiResponse made() {
             State shown = rows();
             int most = readPlan.cached() ? MAX_SHARED : MAX_ALONE;
-            ApiResponse made = plain(shown).whole(most);
+            ApiResponse made = plain(shown).buffered(most);
             if (access.isFiltered(caller, request, shown != state && shown.hasHidden())) {
                 made = made.with(new ApiResponse.QueryMeta(true, 0, true, 0));
             }
@@ -372,7 +372,7 @@ public final class BlockingQueries implements AutoCloseable {
             StreamingBody content = answer.content();
             var known =
                     new ApiResponse.QueryMeta(
-                            answer.known().filtered(),
+                            answer.queryMeta().filtered(),
                             // Another answer after a change of rights needs another index.
                             Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
                             !consensus.leaderId().isEmpty(),
@@ -391,7 +391,7 @@ public final class BlockingQueries implements AutoCloseable {
         }
         collecting.acquire();
         try {
-            ApiResponse whole = reply.whole(MAX_WHOLE);
+            ApiResponse whole = reply.buffered(MAX_WHOLE);
             if (whole.content() != null) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,

@@ -107,9 +107,9 @@ public final class FieldLimits {
             case CatalogDeregistration _ -> true;
             case KvWrite write -> write.verb().isDelete();
             case Txn.Kv kv -> isLookup(kv.verb());
-            case Txn.OfNode node -> isLookup(node.verb());
-            case Txn.OfService service -> isLookup(service.verb());
-            case Txn.OfCheck check -> isLookup(check.verb());
+            case Txn.NodeOp node -> isLookup(node.verb());
+            case Txn.ServiceOp service -> isLookup(service.verb());
+            case Txn.CheckOp check -> isLookup(check.verb());
             default -> false;
         };
     }

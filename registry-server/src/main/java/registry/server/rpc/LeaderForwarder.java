@@ -83,7 +83,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         }
 
         void probe() {
-            direct.status(
+            direct.requestStatus(
                     (status, _) -> reportedCurrent = status.freshness() == Freshness.CURRENT,
                     () -> reportedCurrent = false);
         }
@@ -115,7 +115,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         this.nodeId = nodeId;
         this.datacenters = datacenters;
         this.routes = routes;
-        start();
+        startHealthChecks();
     }
 
     @Override
@@ -132,7 +132,9 @@ public final class LeaderForwarder extends RetryingServerClient {
         } else {
             findSubstitute();
         }
-        return quiet && isCurrent && checksToAbandon == 0 ? QUIET_CHECK_MILLIS : CHECK_MILLIS;
+        return quiet && isCurrent && checksToAbandon == 0
+                ? IDLE_CHECK_INTERVAL_MILLIS
+                : CHECK_MILLIS;
     }
 
     /**
@@ -235,7 +237,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    protected RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+    protected RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
         OtherServer current = substitute;
         if (stale && current != null && current.direct != failed) {
             return current.direct;
@@ -278,17 +280,17 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    protected ApiException noServer() {
+    protected ApiException noServerError() {
         return ApiException.noLeader();
     }
 
     @Override
-    protected int patienceMillis() {
+    protected int maxServerLeaderWaitMillis() {
         return 0;
     }
 
     @Override
-    protected boolean needsWriteIds() {
+    protected boolean requiresRequestIds() {
         return hasOthers;
     }
 }

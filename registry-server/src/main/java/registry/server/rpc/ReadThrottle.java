@@ -93,8 +93,8 @@ public final class ReadThrottle {
         // An agent can invent client names, so all clients of an agent also share a limit.
         int separator = client.indexOf(AGENT_SEPARATOR);
         String agent = separator < 0 ? client : client.substring(0, separator);
-        try (var _ = ClientQuota.LONG_READS_PER_CLIENT.take(client, 1);
-                var _ = ClientQuota.LONG_READS.take(agent, 1)) {
+        try (var _ = ClientQuota.LONG_READS_PER_CLIENT.acquire(client, 1);
+                var _ = ClientQuota.LONG_READS.acquire(agent, 1)) {
             // Not interruptible: the permits must be held until the work has ended.
             return CompletableFuture.supplyAsync(() -> read.apply(new ReadThrottle()), THREADS)
                     .join();

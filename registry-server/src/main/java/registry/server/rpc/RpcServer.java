@@ -109,9 +109,9 @@ public final class RpcServer implements PeerConnection.Handler {
     public void request(PeerConnection.Request request) {
         try {
             switch (request.type()) {
-                case RpcCodec.PIECE -> piece(request);
-                case RpcCodec.DROP -> {
-                    RemoteRead read = running(request, RpcCodec.number(request.body()));
+                case RpcCodec.FETCH_CHUNK -> piece(request);
+                case RpcCodec.CANCEL -> {
+                    RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
                     if (read != null) {
                         read.drop();
                     }
@@ -126,7 +126,8 @@ public final class RpcServer implements PeerConnection.Handler {
                                                 local.freshness(),
                                                 datacenters.names(),
                                                 self.get())));
-                case RpcCodec.ASK -> ask(request, RpcCodec.RpcRequest.of(request.body(), routes));
+                case RpcCodec.REQUEST ->
+                        ask(request, RpcCodec.RpcRequest.of(request.body(), routes));
                 default -> throw ApiException.badRequest("rpc: unknown type of request");
             }
         } catch (RpcCodec.MalformedFrameException | BufferUnderflowException e) {
@@ -138,7 +139,7 @@ public final class RpcServer implements PeerConnection.Handler {
 
     private void ask(PeerConnection.Request request, RpcCodec.RpcRequest ask) {
         // What was sent on is answered by this server alone, so only servers may say so.
-        if (ask.forwarded() && !request.connection().isOfServer()) {
+        if (ask.forwarded() && !request.connection().isFromServer()) {
             throw ApiException.badRequest("rpc: only servers send requests on");
         }
         if (!ask.request().datacenter().isEmpty()) {
@@ -201,19 +202,19 @@ public final class RpcServer implements PeerConnection.Handler {
 
     private byte[] apply(RpcCodec.RpcRequest ask, ServerRequest wanted)
             throws InterruptedException {
-        return RpcCodec.answer(WriteContext.as(ask.write(), () -> reply(ask, wanted)));
+        return RpcCodec.encodeResponse(WriteContext.as(ask.write(), () -> reply(ask, wanted)));
     }
 
     /** What was sent on is answered here. */
     private ApiResponse reply(RpcCodec.RpcRequest ask, ServerRequest wanted)
             throws InterruptedException {
-        return ask.forwarded() ? local.call(wanted) : router.call(wanted, ask.patienceMillis());
+        return ask.forwarded() ? local.call(wanted) : router.call(wanted, ask.leaderWaitMillis());
     }
 
     private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
         ApiResponse now = (frame.forwarded() ? local : router).tryQuery(frame.request());
         if (now != null && content(now, frame.request()) == null) {
-            request.reply(RpcCodec.answer(now));
+            request.reply(RpcCodec.encodeResponse(now));
             return;
         }
         Map<Long, RemoteRead> running = reads.get(request.connection());
@@ -221,7 +222,7 @@ public final class RpcServer implements PeerConnection.Handler {
             return;
         }
         ClientQuota.Permit permit =
-                ClientQuota.RPC_READS.tryTake(request.connection().address(), 1);
+                ClientQuota.RPC_READS.tryAcquire(request.connection().address(), 1);
         if (permit == null) {
             throw new ApiException(
                     ApiException.Kind.OVERLOADED, "too many reads are waiting, try again later");
@@ -240,7 +241,7 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     private void piece(PeerConnection.Request request) throws RpcCodec.MalformedFrameException {
-        RemoteRead read = running(request, RpcCodec.number(request.body()));
+        RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
         if (read == null) {
             throw new ApiException(ApiException.Kind.INTERNAL, "rpc: no such answer");
         }
@@ -305,7 +306,7 @@ public final class RpcServer implements PeerConnection.Handler {
         private byte[] begin() throws ExecutionException, InterruptedException {
             ApiResponse reply = reading.get();
             content = content(reply, wanted);
-            return RpcCodec.answer(content == null ? reply : reply.withContent(content));
+            return RpcCodec.encodeResponse(content == null ? reply : reply.withContent(content));
         }
 
         private void write() {
@@ -320,14 +321,14 @@ public final class RpcServer implements PeerConnection.Handler {
         }
 
         byte[] piece() {
-            return answer(wanted.route().name(), () -> RpcCodec.piece(pieces.read()));
+            return answer(wanted.route().name(), () -> RpcCodec.chunk(pieces.read()));
         }
 
         void drop() {
             reading.cancel(true);
             writing.cancel(true);
             end();
-            request.refuse("dropped");
+            request.reject("dropped");
         }
     }
 }

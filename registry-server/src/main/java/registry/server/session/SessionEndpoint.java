@@ -80,10 +80,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                         request.body(), body -> session(body, request.first(RpcRoute.AGENT_PARAM)));
         caller.require(rightOf(state, session), session.node());
         if (session.node().isEmpty()) {
-            throw ApiException.refused("Must provide Node");
+            throw ApiException.rejected("Must provide Node");
         }
         if (!List.of(Session.RELEASE, Session.DELETE).contains(session.behavior())) {
-            throw ApiException.refused("Invalid Behavior setting '" + session.behavior() + "'");
+            throw ApiException.rejected("Invalid Behavior setting '" + session.behavior() + "'");
         }
         long grace = ttl(session.ttl()).toMillis() * GRACE_TTLS;
         var create = new SessionOp.Create(session, grace);
@@ -142,11 +142,11 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         try {
             ttl = GoDuration.parse(text);
         } catch (IllegalArgumentException e) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Session TTL '%s' invalid: time: invalid duration \"%s\"", text, text);
         }
         if (!ttl.isZero() && (ttl.compareTo(minTtl) < 0 || ttl.compareTo(MAX_TTL) > 0)) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Invalid Session TTL '%d', must be between [%s=%s]",
                     ttl.toNanos(), GoDuration.format(minTtl), GoDuration.format(MAX_TTL));
         }
@@ -172,7 +172,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     /** Whoever may write no session can only name one that is not there: not through the log. */
     private <R> R change(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();
-        return rules.isOnlyWarning() || rules.grantSomeBelow(Permission.write(Resource.SESSION, ""))
+        return rules.isWarnMode()
+                        || rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, ""))
                 ? proposer.propose(op)
                 : op.apply(new Tx(state, state.index(), state.time()));
     }

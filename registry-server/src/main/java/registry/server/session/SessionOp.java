@@ -19,7 +19,7 @@ public sealed interface SessionOp<R> extends Op<R> {
         @Override
         public String apply(Tx tx) {
             if (CatalogTable.node(tx, session.node()) == null) {
-                throw ApiException.refused("Missing node registration");
+                throw ApiException.rejected("Missing node registration");
             }
             SessionTable.checks(session).forEach(id -> requireHealthy(tx, id));
             // A proposal may come twice: the first one counts.
@@ -36,10 +36,10 @@ public sealed interface SessionOp<R> extends Op<R> {
         private void requireHealthy(Tx tx, String id) {
             HealthCheck check = CatalogTable.check(tx, session.node(), id);
             if (check == null) {
-                throw ApiException.refused("Missing check '" + id + "' registration");
+                throw ApiException.rejected("Missing check '" + id + "' registration");
             }
             if (check.status().equals(HealthCheck.CRITICAL)) {
-                throw ApiException.refused("Check '" + id + "' is in critical state");
+                throw ApiException.rejected("Check '" + id + "' is in critical state");
             }
         }
     }

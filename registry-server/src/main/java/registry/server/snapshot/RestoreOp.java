@@ -22,14 +22,14 @@ public sealed interface RestoreOp extends Op<Boolean> {
             RestoreChunk last = RestoreTable.last(tx);
             if (last != null && !last.restore().equals(restore)) {
                 if (RestoreTable.abandoned(tx, tx.time()) == null) {
-                    throw ApiException.refused("another restore is under way, try again later");
+                    throw ApiException.rejected("another restore is under way, try again later");
                 }
                 RestoreTable.drop(tx, last.restore());
                 last = null;
             }
             int next = last == null ? 0 : last.part() + 1;
             if (part > next) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "failed to restore: another one has begun, or it took too long: part "
                                 + next
                                 + " is gone");
@@ -54,7 +54,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
                 return SnapshotArchive.featureLevel(RestoreTable.archive(state, restore));
             } catch (IOException e) {
                 // A damaged archive must not raise the level.
-                throw ApiException.refused(String.valueOf(e.getMessage()));
+                throw ApiException.rejected(String.valueOf(e.getMessage()));
             }
         }
 
@@ -62,7 +62,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
         public Boolean apply(Tx tx) {
             int come = tx.table(RestoreTable.PARTS).below(restore + "/").size();
             if (come != parts) {
-                throw ApiException.refused(
+                throw ApiException.rejected(
                         "failed to restore: another one has begun, or it took too long: %d of %d parts are there",
                         come, parts);
             }
@@ -71,7 +71,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
             try {
                 SnapshotArchive.restore(archive, tx);
             } catch (IOException e) {
-                throw ApiException.refused(String.valueOf(e.getMessage()));
+                throw ApiException.rejected(String.valueOf(e.getMessage()));
             }
             return true;
         }

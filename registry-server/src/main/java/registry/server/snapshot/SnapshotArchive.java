@@ -55,7 +55,7 @@ public final class SnapshotArchive {
     public static void write(
             ArchiveInfo info, State state, List<TableDef<?>> known, OutputStream out)
             throws IOException {
-        MessageDigest digest = Sha256.start();
+        MessageDigest digest = Sha256.newDigest();
         var zipped =
                 new GZIPOutputStream(out, BUFFER) {
                     {
@@ -136,7 +136,7 @@ public final class SnapshotArchive {
         }
         raw.reset();
         try (var zipped = new GZIPInputStream(raw, BUFFER)) {
-            MessageDigest digest = Sha256.start();
+            MessageDigest digest = Sha256.newDigest();
             var all = new BufferedInputStream(zipped, BUFFER);
             var in = new DataInputStream(new DigestInputStream(all, digest));
             T result = reading.apply(info(in), in);

@@ -41,7 +41,7 @@ public final class Keys {
      */
     public static void requireUuid(String id, String doing) {
         if (id.length() != UUID_LENGTH) {
-            throw ApiException.refused(doing + ": index error: UUID must be 36 characters");
+            throw ApiException.rejected(doing + ": index error: UUID must be 36 characters");
         }
     }
 

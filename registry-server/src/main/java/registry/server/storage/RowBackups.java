@@ -192,7 +192,7 @@ public final class RowBackups implements AutoCloseable {
         if (length < 0) {
             backups.remove(new String(name, ISO_8859_1));
         } else {
-            backups.put(new String(name, ISO_8859_1), ByteArrays.rest(in));
+            backups.put(new String(name, ISO_8859_1), ByteArrays.readRemaining(in));
         }
         return true;
     }

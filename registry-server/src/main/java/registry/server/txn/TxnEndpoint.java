@@ -180,21 +180,21 @@ public record TxnEndpoint(
 
     private Txn.Op complete(Txn.Op op) {
         if (op.kv() != null && op.kv().key().isEmpty() && !op.kv().verb().equals("delete-tree")) {
-            throw ApiException.refused("Must provide key");
+            throw ApiException.rejected("Must provide key");
         }
-        Txn.OfNode node = op.node();
+        Txn.NodeOp node = op.node();
         if (node != null && puts(node.verb())) {
-            node = new Txn.OfNode(node.verb(), rules.complete(node.node()));
+            node = new Txn.NodeOp(node.verb(), rules.complete(node.node()));
         }
-        Txn.OfService of = op.service();
+        Txn.ServiceOp of = op.service();
         if (of != null && puts(of.verb())) {
-            of = new Txn.OfService(of.verb(), of.node(), rules.complete(of.node(), of.service()));
+            of = new Txn.ServiceOp(of.verb(), of.node(), rules.complete(of.node(), of.service()));
         }
-        Txn.OfCheck check = op.check();
+        Txn.CheckOp check = op.check();
         if (check != null && puts(check.verb())) {
             String type = check.check().type();
             check =
-                    new Txn.OfCheck(
+                    new Txn.CheckOp(
                             check.verb(),
                             rules.complete(check.check().node(), check.check())
                                     // Unlike in a registration it is not made of the definition.

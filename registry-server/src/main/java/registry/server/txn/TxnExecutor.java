@@ -55,7 +55,7 @@ final class TxnExecutor {
         }
         if (failures.isEmpty()) {
             // A flat map would hold all rows of a step.
-            return TxnResult.done(() ->
+            return TxnResult.succeeded(() ->
                     steps.results.stream()
                             .map(Supplier::get)
                             .reduce(Stream.empty(), Stream::concat)
@@ -127,12 +127,12 @@ final class TxnExecutor {
         Optional<Row> before = stored.get();
         boolean deletes = verb.startsWith("delete");
         if (verb.equals("get") && before.isEmpty()) {
-            throw ApiException.refused(name + " doesn't exist");
+            throw ApiException.rejected(name + " doesn't exist");
         }
         if (verb.endsWith("cas")
                 && (expected != before.map(Row::modifyIndex).orElse(0L)
                         || deletes && before.isEmpty())) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "failed to %s %s, index is stale", deletes ? "delete" : "set", name);
         }
         switch (verb) {
@@ -146,7 +146,7 @@ final class TxnExecutor {
             }
             default -> {
                 String kind = name.substring(0, name.indexOf(' '));
-                throw ApiException.refused("unknown %s verb %s", kind, quoted(verb));
+                throw ApiException.rejected("unknown %s verb %s", kind, quoted(verb));
             }
         }
         stored.get().ifPresent(this::add);
@@ -188,7 +188,7 @@ final class TxnExecutor {
             case "delete-tree" -> apply(op, Verb.DELETE_TREE);
             case "delete-cas" -> {
                 if (!apply(op, Verb.DELETE_CAS)) {
-                    throw ApiException.refused("failed to delete key %s, index is stale", key);
+                    throw ApiException.rejected("failed to delete key %s, index is stale", key);
                 }
             }
             case "get" -> add(Row.of(required(op, "")));
@@ -203,7 +203,7 @@ final class TxnExecutor {
             case "check-index" -> {
                 KvPair pair = required(op, "failed to check index, ");
                 if (pair.modifyIndex() != op.index()) {
-                    throw ApiException.refused(
+                    throw ApiException.rejected(
                             "failed index check for key %s, current modify index %d != %s",
                             key, pair.modifyIndex(), Long.toUnsignedString(op.index()));
                 }
@@ -213,7 +213,7 @@ final class TxnExecutor {
                 KvPair pair = required(op, "failed to check session, ");
                 String holder = pair.session() == null ? "" : pair.session();
                 if (!holder.equals(op.session())) {
-                    throw ApiException.refused(
+                    throw ApiException.rejected(
                             "failed session check for key %s, current session %s != %s",
                             key, quoted(holder), quoted(op.session()));
                 }
@@ -221,23 +221,23 @@ final class TxnExecutor {
             }
             case "check-not-exists" -> {
                 if (KvTable.get(tx, op.key()) != null) {
-                    throw ApiException.refused("key %s exists", key);
+                    throw ApiException.rejected("key %s exists", key);
                 }
             }
-            default -> throw ApiException.refused("unknown KV verb " + quoted(op.verb()));
+            default -> throw ApiException.rejected("unknown KV verb " + quoted(op.verb()));
         }
     }
 
     private static void requireSession(Txn.Kv op) {
         if (op.session().isEmpty()) {
-            throw ApiException.refused("missing session");
+            throw ApiException.rejected("missing session");
         }
     }
 
     private KvPair required(Txn.Kv op, String doing) {
         KvPair pair = KvTable.get(tx, op.key());
         if (pair == null) {
-            throw ApiException.refused("%skey %s doesn't exist", doing, quoted(op.key()));
+            throw ApiException.rejected("%skey %s doesn't exist", doing, quoted(op.key()));
         }
         return pair;
     }
@@ -245,7 +245,7 @@ final class TxnExecutor {
     /** The client knows the value that it writes: the result has none. */
     private void write(Txn.Kv op, Verb verb, String otherwise) {
         if (!apply(op, verb)) {
-            throw ApiException.refused(otherwise);
+            throw ApiException.rejected(otherwise);
         }
         KvPair pair = KvTable.get(tx, op.key());
         if (pair != null) {

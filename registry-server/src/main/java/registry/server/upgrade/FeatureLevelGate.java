@@ -99,7 +99,7 @@ public record FeatureLevelGate(
             throw ApiException.noLeader();
         }
         if (level > supportedLevel) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "the request needs feature level %d, but the leader supports only level %d; upgrade all servers",
                     level, supportedLevel);
         }
@@ -124,7 +124,7 @@ public record FeatureLevelGate(
             }
         }
         if (names.length() > 0) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "the request needs feature level %d, which these servers do not support: %s. Upgrade them, or remove them from the cluster: %s",
                     level, names, removals);
         }

@@ -28,7 +28,7 @@ public final class HclFuzzer {
         }
         try {
             CompiledPolicy.of(Rule.parse(text), false)
-                    .allowBelow(Permission.read(Resource.KEY, "a/b"));
+                    .allowsPrefix(Permission.read(Resource.KEY, "a/b"));
         } catch (ApiException expected) {
             // The rules are invalid.
         }

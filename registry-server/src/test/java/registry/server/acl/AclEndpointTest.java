@@ -184,11 +184,11 @@ final class AclEndpointTest {
         assertThat(token.at("/Policies/0/Name").asText()).isEqualTo("app");
         assertThat(token.at("/Roles/0/Name").asText()).isEqualTo("ops");
         CompiledPolicy rules = rules(token);
-        assertThat(rules.allow(Permission.read(Resource.KEY, "app/x"))).isTrue();
-        assertThat(rules.allow(Permission.write(Resource.KEY, "app/x"))).isFalse();
-        assertThat(rules.allow(Permission.write(Resource.SERVICE, "web"))).isTrue();
-        assertThat(rules.allow(Permission.write(Resource.NODE, "n1"))).isTrue();
-        assertThat(rules.allow(Permission.write(Resource.NODE, "n2"))).isFalse();
+        assertThat(rules.allows(Permission.read(Resource.KEY, "app/x"))).isTrue();
+        assertThat(rules.allows(Permission.write(Resource.KEY, "app/x"))).isFalse();
+        assertThat(rules.allows(Permission.write(Resource.SERVICE, "web"))).isTrue();
+        assertThat(rules.allows(Permission.write(Resource.NODE, "n1"))).isTrue();
+        assertThat(rules.allows(Permission.write(Resource.NODE, "n2"))).isFalse();
     }
 
     @Test
@@ -367,10 +367,10 @@ final class AclEndpointTest {
         JsonNode reader = create(token("", policies(name)));
 
         for (Resource resource : Resource.values()) {
-            assertThat(rules(reader).allow(Permission.read(resource, "a")))
+            assertThat(rules(reader).allows(Permission.read(resource, "a")))
                     .as("%s", resource)
                     .isTrue();
-            assertThat(rules(reader).allow(Permission.write(resource, "a"))).isFalse();
+            assertThat(rules(reader).allows(Permission.write(resource, "a"))).isFalse();
         }
         refused("Delete operation not permitted", () -> delete("policy", id));
         refused("Changing the Rules", () -> policy(id, name, "acl = \"write\""));

@@ -43,7 +43,7 @@ final class AclReplicatorTest {
         private volatile boolean cut;
 
         @Override
-        protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+        protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
             return cut ? null : RpcTarget.local(there.server);
         }
 
@@ -53,12 +53,12 @@ final class AclReplicatorTest {
         }
 
         @Override
-        protected ApiException noServer() {
+        protected ApiException noServerError() {
             return new ApiException(ApiException.Kind.UNREACHABLE, "cut");
         }
 
         @Override
-        protected int patienceMillis() {
+        protected int maxServerLeaderWaitMillis() {
             return 0;
         }
 

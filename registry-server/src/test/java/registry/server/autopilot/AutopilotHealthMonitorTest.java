@@ -132,12 +132,12 @@ class AutopilotHealthMonitorTest {
 
         @Override
         public void removeVoter(String raftId) {
-            throw ApiException.refused("not supported in this test");
+            throw ApiException.rejected("not supported in this test");
         }
 
         @Override
         public void transferLeadership(String id) {
-            throw ApiException.refused("not supported in this test");
+            throw ApiException.rejected("not supported in this test");
         }
 
         @Override

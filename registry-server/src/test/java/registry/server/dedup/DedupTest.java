@@ -35,7 +35,7 @@ class DedupTest {
         @Override
         public String apply(Tx tx) {
             if (row.isEmpty()) {
-                throw ApiException.refused("nothing to add");
+                throw ApiException.rejected("nothing to add");
             }
             String count = Integer.toString(tx.table(APPLIED).rows().size());
             tx.put(APPLIED, row + "-" + count);

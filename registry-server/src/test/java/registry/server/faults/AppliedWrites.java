@@ -24,12 +24,12 @@ final class AppliedWrites {
      */
     record Applied(long index, boolean written, long nanos) {}
 
-    private static final int HEADER = 18;
+    private static final int HEADER_BYTES = 18;
 
     private final Map<String, Applied> byValue = new ConcurrentHashMap<>();
     private final Map<Long, String> byIndex = new ConcurrentHashMap<>();
     private final Map<String, NavigableSet<Long>> changes = new ConcurrentHashMap<>();
-    private final List<String> broken = new CopyOnWriteArrayList<>();
+    private final List<String> violations = new CopyOnWriteArrayList<>();
 
     private record Wrapped(@Nullable KvWrite write) {}
 
@@ -38,7 +38,7 @@ final class AppliedWrites {
             return;
         }
         KvWrite write =
-                Json.read(Arrays.copyOfRange(command, HEADER, command.length), Wrapped.class)
+                Json.read(Arrays.copyOfRange(command, HEADER_BYTES, command.length), Wrapped.class)
                         .write();
         byte[] value = write == null ? null : write.value();
         if (value == null) {
@@ -49,14 +49,14 @@ final class AppliedWrites {
         }
         var applied = new Applied(index, written, now);
         Applied first = byValue.putIfAbsent(text(value), applied);
-        String there = byIndex.putIfAbsent(index, text(value));
-        if (there != null && !there.equals(text(value))) {
-            broken.add(
+        String existing = byIndex.putIfAbsent(index, text(value));
+        if (existing != null && !existing.equals(text(value))) {
+            violations.add(
                     "index %d: one server applied write %s, but another applied %s"
-                            .formatted(index, there, text(value)));
+                            .formatted(index, existing, text(value)));
         }
         if (first != null && (first.index != index || first.written != written)) {
-            broken.add(
+            violations.add(
                     "write %s: one server applied it as %s, but another as %s"
                             .formatted(text(value), first, applied));
         }
@@ -70,8 +70,8 @@ final class AppliedWrites {
      * Returns the index of the last change to a key before {@code index}, or 0 if there is none.
      */
     long lastChange(String key, long index) {
-        NavigableSet<Long> ofKey = changes.get(key);
-        Long last = ofKey == null ? null : ofKey.lower(index);
+        NavigableSet<Long> indexes = changes.get(key);
+        Long last = indexes == null ? null : indexes.lower(index);
         return last == null ? 0 : last;
     }
 
@@ -83,7 +83,7 @@ final class AppliedWrites {
         return byValue.get(value);
     }
 
-    List<String> broken() {
-        return List.copyOf(broken);
+    List<String> violations() {
+        return List.copyOf(violations);
     }
 }

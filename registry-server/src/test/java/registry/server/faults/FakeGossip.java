@@ -15,20 +15,21 @@ import registry.rpc.membership.MembershipView;
  * others.
  */
 final class FakeGossip {
-    private record Told(MembershipView.State state, SortedMap<String, String> facts) {}
+    private record MemberEntry(MembershipView.State state, SortedMap<String, String> facts) {}
 
-    private final Map<String, Told> told = new ConcurrentHashMap<>();
+    private final Map<String, MemberEntry> entries = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
     /** Sets the state that all members see for a server. */
-    void state(String server, MembershipView.State state) {
-        told.compute(
+    void setState(String server, MembershipView.State state) {
+        entries.compute(
                 server,
-                (name, last) -> new Told(state, last == null ? new TreeMap<>() : last.facts));
-        tell();
+                (name, last) ->
+                        new MemberEntry(state, last == null ? new TreeMap<>() : last.facts));
+        notifyListeners();
     }
 
-    private void tell() {
+    private void notifyListeners() {
         listeners.forEach(Runnable::run);
     }
 
@@ -37,7 +38,7 @@ final class FakeGossip {
      *
      * @param ports returns the RPC port of each server
      */
-    MembershipView seenBy(String server, ToIntFunction<String> ports) {
+    MembershipView viewOf(String server, ToIntFunction<String> ports) {
         return new View(server, ports);
     }
 
@@ -53,7 +54,7 @@ final class FakeGossip {
         @Override
         public List<Peer> all() {
             List<Peer> peers = new ArrayList<>();
-            told.forEach((name, known) ->
+            entries.forEach((name, entry) ->
                     peers.add(
                             new Peer(
                                     "id-" + name,
@@ -61,9 +62,9 @@ final class FakeGossip {
                                     "127.0.0.1",
                                     true,
                                     ports.applyAsInt(name),
-                                    known.state,
+                                    entry.state,
                                     new TreeMap<>(),
-                                    known.facts)));
+                                    entry.facts)));
             return peers;
         }
 
@@ -74,12 +75,12 @@ final class FakeGossip {
 
         @Override
         public void publish(SortedMap<String, String> facts) {
-            told.compute(
+            entries.compute(
                     self,
                     (name, last) ->
-                            new Told(
+                            new MemberEntry(
                                     last == null ? State.ALIVE : last.state, new TreeMap<>(facts)));
-            tell();
+            notifyListeners();
         }
     }
 }

@@ -20,23 +20,23 @@ import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
 import registry.rpc.membership.MembershipView.State;
 import registry.server.config.ServerConfig;
-import registry.server.faults.FaultyNetwork.Weather;
+import registry.server.faults.FaultyNetwork.LinkCondition;
 
 /** An in-process cluster whose servers can be crashed and restarted. */
 final class FaultCluster implements AutoCloseable {
     private static final int RAFT_MULTIPLIER = 1;
 
-    private static final AutopilotConfig VOTES_AT_ONCE =
+    private static final AutopilotConfig IMMEDIATE_PROMOTION =
             AutopilotConfig.DEFAULT.withServerStabilizationTime(Duration.ZERO);
 
     private static final long SNAPSHOT_BYTES = 24 << 10;
 
-    final RaftInvariantChecker promises = new RaftInvariantChecker();
+    final RaftInvariantChecker invariants = new RaftInvariantChecker();
     final AppliedWrites applied = new AppliedWrites();
-    final FaultyNetwork network = new FaultyNetwork(promises);
+    final FaultyNetwork network = new FaultyNetwork(invariants);
     final FakeGossip gossip = new FakeGossip();
     final List<Node> nodes = new ArrayList<>();
-    private final AtomicInteger installed = new AtomicInteger();
+    private final AtomicInteger installedSnapshots = new AtomicInteger();
     private final Path base;
 
     FaultCluster(Path base, int servers) {
@@ -52,17 +52,17 @@ final class FaultCluster implements AutoCloseable {
      */
     FaultCluster start() {
         nodes.forEach(Node::start);
-        awaitWhole(Duration.ofSeconds(30));
+        awaitHealthy(Duration.ofSeconds(30));
         return this;
     }
 
     /** A named server, across all of its restarts. */
     final class Node {
         final String name;
-        private int lives;
+        private int crashCount;
         private Path dir;
-        private volatile @Nullable ServerIncarnation life;
-        private CompletableFuture<Void> buried = CompletableFuture.completedFuture(null);
+        private volatile @Nullable ServerIncarnation incarnation;
+        private CompletableFuture<Void> cleanup = CompletableFuture.completedFuture(null);
 
         Node(String name) {
             this.name = name;
@@ -70,28 +70,28 @@ final class FaultCluster implements AutoCloseable {
         }
 
         /** Returns the running incarnation, or null if the server is down. */
-        @Nullable ServerIncarnation life() {
-            return life;
+        @Nullable ServerIncarnation incarnation() {
+            return incarnation;
         }
 
         synchronized void start() {
-            if (life != null) {
+            if (incarnation != null) {
                 return;
             }
             // JRaft allows only one node per Raft ID in a process, so wait for the previous one to
             // close.
-            buried.join();
+            cleanup.join();
             try {
                 if (Files.exists(dir)) {
                     ServerIncarnation.readBallot(
-                            dir, (term, vote) -> promises.reborn(name, term, vote));
+                            dir, (term, vote) -> invariants.onRestart(name, term, vote));
                 }
-                gossip.state(name, State.ALIVE);
-                life =
+                gossip.setState(name, State.ALIVE);
+                incarnation =
                         new ServerIncarnation(
                                 dir,
                                 config(),
-                                gossip.seenBy(name, network::advertisedPort),
+                                gossip.viewOf(name, network::advertisedPort),
                                 applied,
                                 port -> network.up(name, port));
             } catch (IOException e) {
@@ -111,7 +111,7 @@ final class FaultCluster implements AutoCloseable {
                                     options.bootstrapExpect = nodes.size();
                                     options.raftMultiplier = RAFT_MULTIPLIER;
                                     options.raftSnapshotBytes = SNAPSHOT_BYTES;
-                                    options.autopilot = VOTES_AT_ONCE;
+                                    options.autopilot = IMMEDIATE_PROMOTION;
                                 });
                     });
         }
@@ -121,25 +121,25 @@ final class FaultCluster implements AutoCloseable {
          * leave.
          */
         synchronized void kill(boolean powerCut) {
-            ServerIncarnation dying = life;
+            ServerIncarnation dying = incarnation;
             if (dying == null) {
                 return;
             }
             // Silence the server before copying its disk, because the copy may not reflect
             // anything that it sends afterward.
-            dying.die();
-            installed.addAndGet(dying.installed());
+            dying.markCrashed();
+            installedSnapshots.addAndGet(dying.installedSnapshots());
             network.down(name);
-            life = null;
-            Path left = base.resolve(name + "-" + ++lives);
+            incarnation = null;
+            Path crashImage = base.resolve(name + "-" + ++crashCount);
             try {
-                dying.store.copyCrashImage(left, powerCut);
+                dying.store.copyCrashImage(crashImage, powerCut);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            dir = left;
-            gossip.state(name, State.FAILED);
-            buried =
+            dir = crashImage;
+            gossip.setState(name, State.FAILED);
+            cleanup =
                     CompletableFuture.runAsync(
                             () -> {
                                 dying.close();
@@ -152,7 +152,7 @@ final class FaultCluster implements AutoCloseable {
         synchronized void wipe() {
             kill(false);
             delete(dir);
-            promises.wiped(name);
+            invariants.onWipe(name);
         }
 
         @Override
@@ -175,23 +175,24 @@ final class FaultCluster implements AutoCloseable {
     List<ServerIncarnation> alive() {
         List<ServerIncarnation> alive = new ArrayList<>();
         for (Node node : nodes) {
-            ServerIncarnation life = node.life();
-            if (life != null) {
-                alive.add(life);
+            ServerIncarnation incarnation = node.incarnation();
+            if (incarnation != null) {
+                alive.add(incarnation);
             }
         }
         return alive;
     }
 
     /** Returns the number of snapshots that servers have installed from a leader. */
-    int installed() {
-        return installed.get() + alive().stream().mapToInt(ServerIncarnation::installed).sum();
+    int installedSnapshots() {
+        return installedSnapshots.get()
+                + alive().stream().mapToInt(ServerIncarnation::installedSnapshots).sum();
     }
 
     @Nullable Node leader() {
         for (Node node : nodes) {
-            ServerIncarnation life = node.life();
-            if (life != null && life.isReadyLeader()) {
+            ServerIncarnation incarnation = node.incarnation();
+            if (incarnation != null && incarnation.isReadyLeader()) {
                 return node;
             }
         }
@@ -213,13 +214,13 @@ final class FaultCluster implements AutoCloseable {
         var write = new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
         await().atMost(Duration.ofSeconds(60))
                 .ignoreException(ApiException.class)
-                .until(() -> awaitLeader().life().write(write));
+                .until(() -> awaitLeader().incarnation().write(write));
     }
 
-    void weather(Weather weather) {
+    void setAllLinks(LinkCondition condition) {
         for (Node from : nodes) {
             for (Node to : nodes) {
-                network.weather(from.name, to.name, weather);
+                network.setLink(from.name, to.name, condition);
             }
         }
     }
@@ -227,27 +228,27 @@ final class FaultCluster implements AutoCloseable {
     /**
      * Returns whether there is a leader, all servers are running, and they are exactly the voters.
      */
-    boolean isWhole() {
+    boolean isHealthy() {
         Node leader = leader();
-        ServerIncarnation leads = leader == null ? null : leader.life();
-        return leads != null
-                && leads.consensus.peers().size() == nodes.size()
+        ServerIncarnation leaderIncarnation = leader == null ? null : leader.incarnation();
+        return leaderIncarnation != null
+                && leaderIncarnation.consensus.peers().size() == nodes.size()
                 && alive().size() == nodes.size()
-                && alive().stream().allMatch(ServerIncarnation::votes);
+                && alive().stream().allMatch(ServerIncarnation::isVoter);
     }
 
-    void awaitWhole(Duration limit) {
-        await().pollInterval(Duration.ofMillis(20)).atMost(limit).until(this::isWhole);
+    void awaitHealthy(Duration timeout) {
+        await().pollInterval(Duration.ofMillis(20)).atMost(timeout).until(this::isHealthy);
     }
 
     @Override
     public void close() {
         for (Node node : nodes) {
-            ServerIncarnation life = node.life();
-            if (life != null) {
-                life.close();
+            ServerIncarnation incarnation = node.incarnation();
+            if (incarnation != null) {
+                incarnation.close();
             }
-            node.buried.join();
+            node.cleanup.join();
         }
         network.close();
     }

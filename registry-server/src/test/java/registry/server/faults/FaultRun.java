@@ -24,68 +24,70 @@ import registry.server.state.StateCodec;
 final class FaultRun {
     private static final int KEYS = 4;
     private static final int CLIENTS_PER_KEY = 4;
-    private static final Duration MENDED = Duration.ofSeconds(60);
+    private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(60);
 
     private FaultRun() {}
 
     /** Runs the test and returns the invariant violations, or an empty list if it passes. */
-    static List<String> run(Path base, int servers, long seed, Duration time) {
+    static List<String> run(Path base, int servers, long seed, Duration duration) {
         System.out.println("seed " + seed + ", " + servers + " servers");
         Random random = new Random(seed);
-        List<String> broken = new ArrayList<>();
+        List<String> violations = new ArrayList<>();
         try (FaultCluster cluster = new FaultCluster(base, servers)) {
             cluster.start();
             var nemesis = new Nemesis(cluster, new Random(random.nextLong()));
             var registers = new Registers(cluster, KEYS, CLIENTS_PER_KEY, random);
             try {
-                nemesis.rage(time);
-                nemesis.strike(Nemesis.Fault.POWER_CUT_OF_ALL);
-                nemesis.relent();
-                cluster.awaitWhole(MENDED);
+                nemesis.injectFaultsFor(duration);
+                nemesis.inject(Nemesis.Fault.POWER_CUT_OF_ALL);
+                nemesis.healAll();
+                cluster.awaitHealthy(RECOVERY_TIMEOUT);
                 long before = registers.acknowledged();
                 await().atMost(10, SECONDS).until(() -> registers.acknowledged() > before + 20);
             } catch (ConditionTimeoutException e) {
-                broken.add("cluster did not recover after the faults ended: " + state(cluster));
+                violations.add("cluster did not recover after the faults ended: " + state(cluster));
             }
             registers.close();
             try {
                 // Stop waiting if servers have applied different writes, because they can never
                 // converge.
                 await().atMost(20, SECONDS)
-                        .until(() -> !cluster.applied.broken().isEmpty() || agree(cluster));
+                        .until(() ->
+                                !cluster.applied.violations().isEmpty() || statesMatch(cluster));
             } catch (ConditionTimeoutException e) {
-                broken.add("servers did not converge to the same state: " + state(cluster));
+                violations.add("servers did not converge to the same state: " + state(cluster));
             }
-            broken.addAll(registers.judge());
-            broken.addAll(cluster.promises.broken());
-            broken.addAll(cluster.applied.broken());
-            for (ServerIncarnation life : cluster.alive()) {
-                if (life.store.exitCode() != 0) {
-                    broken.add("a server halted with exit code " + life.store.exitCode());
+            violations.addAll(registers.verify());
+            violations.addAll(cluster.invariants.violations());
+            violations.addAll(cluster.applied.violations());
+            for (ServerIncarnation incarnation : cluster.alive()) {
+                if (incarnation.store.exitCode() != 0) {
+                    violations.add(
+                            "a server halted with exit code " + incarnation.store.exitCode());
                 }
             }
-            String figures =
+            String summary =
                     "acknowledged=%d reads=%d installed=%d faults=%s"
                             .formatted(
                                     registers.acknowledged(),
                                     registers.reads(),
-                                    cluster.installed(),
-                                    nemesis.done());
-            System.out.println(figures);
-            broken.stream().limit(20).forEach(System.out::println);
-            return broken;
+                                    cluster.installedSnapshots(),
+                                    nemesis.counts());
+            System.out.println(summary);
+            violations.stream().limit(20).forEach(System.out::println);
+            return violations;
         }
     }
 
     /** Returns whether the serialized state of all running servers is identical. */
-    private static boolean agree(FaultCluster cluster) {
+    private static boolean statesMatch(FaultCluster cluster) {
         return cluster.alive().stream().map(FaultRun::bytes).distinct().count() == 1;
     }
 
-    private static ByteBuffer bytes(ServerIncarnation life) {
+    private static ByteBuffer bytes(ServerIncarnation incarnation) {
         var out = new ByteArrayOutputStream();
         try {
-            new StateCodec(Fsm.TABLES).write(life.state.current(), out);
+            new StateCodec(Fsm.TABLES).write(incarnation.state.current(), out);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -95,12 +97,14 @@ final class FaultRun {
     private static String state(FaultCluster cluster) {
         return cluster.nodes.stream()
                 .map(node -> {
-                    ServerIncarnation life = node.life();
+                    ServerIncarnation incarnation = node.incarnation();
                     return node.name
                             + "="
-                            + (life == null
+                            + (incarnation == null
                                     ? "dead"
-                                    : life.consensus.stats() + " " + life.consensus.peers());
+                                    : incarnation.consensus.stats()
+                                            + " "
+                                            + incarnation.consensus.peers());
                 })
                 .collect(Collectors.joining("\n  ", "\n  ", ""));
     }

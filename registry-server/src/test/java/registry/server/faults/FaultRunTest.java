@@ -17,24 +17,25 @@ class FaultRunTest {
 
     private long seed = Long.getLong("registry.seed", 1);
 
-    private void assertPromisesKept(int servers, Duration time) {
-        Path folder = tmp.resolve("run-" + seed);
-        assertThat(FaultRun.run(folder, servers, seed, time)).as("seed %d", seed).isEmpty();
+    private void assertInvariantsHold(int servers, Duration duration) {
+        Path directory = tmp.resolve("run-" + seed);
+        assertThat(FaultRun.run(directory, servers, seed, duration)).as("seed %d", seed).isEmpty();
         seed++;
     }
 
     @Test
-    void threeServersKeepTheirPromises() {
-        assertPromisesKept(3, Duration.ofSeconds(10));
+    void invariantsHoldWithThreeServers() {
+        assertInvariantsHold(3, Duration.ofSeconds(10));
     }
 
     @Tag("soak")
     @Test
-    void manyRunsBreakNothing() {
-        Duration all = Duration.ofMinutes(Integer.getInteger("registry.minutes", 20));
-        for (long begun = System.nanoTime(); System.nanoTime() - begun < all.toNanos(); ) {
-            assertPromisesKept(3, Duration.ofSeconds(20));
-            assertPromisesKept(5, Duration.ofSeconds(20));
+    void invariantsHoldOverManyRuns() {
+        Duration total = Duration.ofMinutes(Integer.getInteger("registry.minutes", 20));
+        for (long startNanos = System.nanoTime();
+                System.nanoTime() - startNanos < total.toNanos(); ) {
+            assertInvariantsHold(3, Duration.ofSeconds(20));
+            assertInvariantsHold(5, Duration.ofSeconds(20));
         }
     }
 }

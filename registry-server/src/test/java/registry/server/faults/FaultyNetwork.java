@@ -32,30 +32,30 @@ final class FaultyNetwork implements AutoCloseable {
      * The faults on the link from one server to another. {@code lost}, {@code doubled} and {@code
      * late} are probabilities per frame.
      */
-    record Weather(boolean cut, double lost, double doubled, double late, int lateMillis) {
-        static final Weather FINE = new Weather(false, 0, 0, 0, 0);
-        static final Weather CUT = new Weather(true, 0, 0, 0, 0);
+    record LinkCondition(boolean cut, double lost, double doubled, double late, int lateMillis) {
+        static final LinkCondition HEALTHY = new LinkCondition(false, 0, 0, 0, 0);
+        static final LinkCondition CUT = new LinkCondition(true, 0, 0, 0, 0);
     }
 
-    private record Way(String from, String to) {}
+    private record Link(String from, String to) {}
 
-    private static final int HEAD = 10;
-    private static final int HELLO_FIXED = 6;
+    private static final int HEADER_BYTES = 10;
+    private static final int HANDSHAKE_PREFIX_BYTES = 6;
     private static final byte REQUEST = 2;
     private static final byte REPLY = 3;
 
-    private final Map<Way, Weather> weather = new ConcurrentHashMap<>();
-    private final Map<String, Door> doors = new ConcurrentHashMap<>();
+    private final Map<Link, LinkCondition> conditions = new ConcurrentHashMap<>();
+    private final Map<String, ServerProxy> proxies = new ConcurrentHashMap<>();
     private final Map<String, Integer> ports = new ConcurrentHashMap<>();
 
     /**
      * The incarnation number of each server, used to drop frames from a server that has crashed.
      */
-    private final Map<String, AtomicLong> lives = new ConcurrentHashMap<>();
+    private final Map<String, AtomicLong> incarnations = new ConcurrentHashMap<>();
 
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
-    private final ScheduledExecutorService later = Executors.newScheduledThreadPool(1);
-    private final RaftInvariantChecker promises;
+    private final ScheduledExecutorService scheduler = Executors.newScheduledThreadPool(1);
+    private final RaftInvariantChecker invariants;
     private volatile boolean closed;
 
     /**
@@ -63,13 +63,13 @@ final class FaultyNetwork implements AutoCloseable {
      *
      * @param invariants receives the intercepted Raft messages
      */
-    FaultyNetwork(RaftInvariantChecker promises) {
-        this.promises = promises;
+    FaultyNetwork(RaftInvariantChecker invariants) {
+        this.invariants = invariants;
     }
 
     /** Returns the port that a server advertises, at which its connections are intercepted. */
     int advertisedPort(String server) {
-        return doors.computeIfAbsent(server, Door::new).socket.getLocalPort();
+        return proxies.computeIfAbsent(server, ServerProxy::new).socket.getLocalPort();
     }
 
     /** Records the port on which a server listens. */
@@ -79,30 +79,30 @@ final class FaultyNetwork implements AutoCloseable {
 
     /** Disconnects a server and drops any frames that it still sends. */
     void down(String server) {
-        life(server).incrementAndGet();
+        incarnation(server).incrementAndGet();
         ports.remove(server);
-        doors.values().forEach(door -> door.hangUp(server));
+        proxies.values().forEach(proxy -> proxy.disconnect(server));
     }
 
-    void weather(String from, String to, Weather next) {
-        weather.put(new Way(from, to), next);
+    void setLink(String from, String to, LinkCondition next) {
+        conditions.put(new Link(from, to), next);
     }
 
-    private Weather between(String from, String to) {
-        return weather.getOrDefault(new Way(from, to), Weather.FINE);
+    private LinkCondition between(String from, String to) {
+        return conditions.getOrDefault(new Link(from, to), LinkCondition.HEALTHY);
     }
 
-    private AtomicLong life(String server) {
-        return lives.computeIfAbsent(server, name -> new AtomicLong());
+    private AtomicLong incarnation(String server) {
+        return incarnations.computeIfAbsent(server, name -> new AtomicLong());
     }
 
     /** A proxy for the connections to one server. The handshake identifies the caller. */
-    private final class Door {
+    private final class ServerProxy {
         private final String to;
         private final ServerSocket socket;
-        private final Map<Socket, Way> open = new ConcurrentHashMap<>();
+        private final Map<Socket, Link> open = new ConcurrentHashMap<>();
 
-        Door(String to) {
+        ServerProxy(String to) {
             this.to = to;
             try {
                 socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
@@ -113,9 +113,9 @@ final class FaultyNetwork implements AutoCloseable {
         }
 
         /** Closes the connections from and to a server. */
-        void hangUp(String server) {
-            open.forEach((connection, way) -> {
-                if (way.from.equals(server) || way.to.equals(server)) {
+        void disconnect(String server) {
+            open.forEach((connection, link) -> {
+                if (link.from.equals(server) || link.to.equals(server)) {
                     closeQuietly(connection);
                 }
             });
@@ -139,49 +139,49 @@ final class FaultyNetwork implements AutoCloseable {
                 var in =
                         new DataInputStream(
                                 new BufferedInputStream(caller.getInputStream(), 1 << 16));
-                in.mark(HELLO_FIXED + 2 * 256);
-                in.skipNBytes(HELLO_FIXED);
+                in.mark(HANDSHAKE_PREFIX_BYTES + 2 * 256);
+                in.skipNBytes(HANDSHAKE_PREFIX_BYTES);
                 in.skipNBytes(in.readUnsignedByte()); // Skip the cluster ID.
                 String id = new String(in.readNBytes(in.readUnsignedByte()), UTF_8);
                 in.reset();
                 String from =
-                        doors.keySet().stream()
+                        proxies.keySet().stream()
                                 .filter(name ->
                                         id.equals("id-" + name)
                                                 || RaftStorage.belongsToNode(id, name))
                                 .findFirst()
                                 .orElseThrow(() -> new IOException("unknown caller " + id));
-                connect(new Way(from, to), caller, in);
+                connect(new Link(from, to), caller, in);
             } catch (IOException e) {
                 forget(caller);
             }
         }
 
-        private void connect(Way way, Socket caller, InputStream fromCaller) {
-            open.put(caller, way);
-            Integer port = ports.get(way.to);
-            boolean cut = between(way.from, way.to).cut() || between(way.to, way.from).cut();
+        private void connect(Link link, Socket caller, InputStream fromCaller) {
+            open.put(caller, link);
+            Integer port = ports.get(link.to);
+            boolean cut = between(link.from, link.to).cut() || between(link.to, link.from).cut();
             if (port == null || cut) {
                 forget(caller);
                 return;
             }
             Socket called = new Socket();
             sockets.add(called);
-            open.put(called, way);
+            open.put(called, link);
             try {
                 caller.setTcpNoDelay(true);
                 called.setTcpNoDelay(true);
                 called.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
-                Map<Long, Object> questions = new ConcurrentHashMap<>();
-                var there = new Pipe(way, fromCaller, called, questions);
-                var back =
+                Map<Long, Object> pendingRequests = new ConcurrentHashMap<>();
+                var forward = new Pipe(link, fromCaller, called, pendingRequests);
+                var backward =
                         new Pipe(
-                                new Way(way.to, way.from),
+                                new Link(link.to, link.from),
                                 called.getInputStream(),
                                 caller,
-                                questions);
-                Thread.ofVirtual().name("pipe " + way).start(() -> run(back, called, caller));
-                run(there, caller, called);
+                                pendingRequests);
+                Thread.ofVirtual().name("pipe " + link).start(() -> run(backward, called, caller));
+                run(forward, caller, called);
             } catch (IOException e) {
                 forget(caller);
                 forget(called);
@@ -208,31 +208,32 @@ final class FaultyNetwork implements AutoCloseable {
 
     /** A forwarder for one direction of a connection. */
     private final class Pipe {
-        private final Way way;
+        private final Link link;
         private final DataInputStream in;
         private final DataOutputStream out;
-        private final Map<Long, Object> questions;
-        private final long lifeOfSender;
+        private final Map<Long, Object> pendingRequests;
+        private final long senderIncarnation;
 
-        Pipe(Way way, InputStream from, Socket to, Map<Long, Object> questions) throws IOException {
-            this.way = way;
+        Pipe(Link link, InputStream from, Socket to, Map<Long, Object> pendingRequests)
+                throws IOException {
+            this.link = link;
             this.in = new DataInputStream(new BufferedInputStream(from, 1 << 16));
             this.out = new DataOutputStream(to.getOutputStream());
-            this.questions = questions;
-            this.lifeOfSender = life(way.from).get();
+            this.pendingRequests = pendingRequests;
+            this.senderIncarnation = incarnation(link.from).get();
         }
 
         void run() throws IOException {
-            passHello();
+            forwardHandshake();
             while (true) {
                 byte[] frame = new byte[in.readInt()];
                 in.readFully(frame);
-                pass(frame);
+                forwardFrame(frame);
             }
         }
 
-        private void passHello() throws IOException {
-            out.write(in.readNBytes(HELLO_FIXED));
+        private void forwardHandshake() throws IOException {
+            out.write(in.readNBytes(HANDSHAKE_PREFIX_BYTES));
             for (int i = 0; i < 3; i++) {
                 int length = in.readUnsignedByte();
                 out.writeByte(length);
@@ -241,22 +242,22 @@ final class FaultyNetwork implements AutoCloseable {
             out.flush();
         }
 
-        private void pass(byte[] frame) throws IOException {
-            Weather now = between(way.from, way.to);
-            if (life(way.from).get() != lifeOfSender) {
+        private void forwardFrame(byte[] frame) throws IOException {
+            LinkCondition condition = between(link.from, link.to);
+            if (incarnation(link.from).get() != senderIncarnation) {
                 throw new IOException("the sender has crashed");
             }
-            overhear(frame);
+            inspect(frame);
             var random = ThreadLocalRandom.current();
-            if (now.cut() || random.nextDouble() < now.lost()) {
+            if (condition.cut() || random.nextDouble() < condition.lost()) {
                 return;
             }
-            int copies = random.nextDouble() < now.doubled() ? 2 : 1;
+            int copies = random.nextDouble() < condition.doubled() ? 2 : 1;
             for (int i = 0; i < copies; i++) {
-                if (random.nextDouble() < now.late()) {
-                    int millis = 1 + random.nextInt(now.lateMillis());
+                if (random.nextDouble() < condition.late()) {
+                    int millis = 1 + random.nextInt(condition.lateMillis());
                     try {
-                        later.schedule(() -> writeLate(frame), millis, TimeUnit.MILLISECONDS);
+                        scheduler.schedule(() -> writeLate(frame), millis, TimeUnit.MILLISECONDS);
                     } catch (RejectedExecutionException closing) {
                         return;
                     }
@@ -275,29 +276,29 @@ final class FaultyNetwork implements AutoCloseable {
         }
 
         private void write(byte[] frame) throws IOException {
-            byte[] whole = new byte[Integer.BYTES + frame.length];
-            java.nio.ByteBuffer.wrap(whole).putInt(frame.length).put(frame);
+            byte[] bytes = new byte[Integer.BYTES + frame.length];
+            java.nio.ByteBuffer.wrap(bytes).putInt(frame.length).put(frame);
             synchronized (out) {
-                out.write(whole);
+                out.write(bytes);
             }
         }
 
-        private void overhear(byte[] frame) {
-            if (frame.length < HEAD) {
+        private void inspect(byte[] frame) {
+            if (frame.length < HEADER_BYTES) {
                 return;
             }
             byte kind = frame[0];
             long id = java.nio.ByteBuffer.wrap(frame).getLong(1);
-            byte[] body = java.util.Arrays.copyOfRange(frame, HEAD, frame.length);
+            byte[] body = java.util.Arrays.copyOfRange(frame, HEADER_BYTES, frame.length);
             if (kind == REQUEST) {
-                Object asked = promises.asked(frame[HEAD - 1], body);
-                if (asked != null) {
-                    questions.put(id, asked);
+                Object request = invariants.onRequest(frame[HEADER_BYTES - 1], body);
+                if (request != null) {
+                    pendingRequests.put(id, request);
                 }
             } else if (kind == REPLY) {
-                @Nullable Object asked = questions.remove(id);
-                if (asked != null) {
-                    promises.answered(way.from, asked, body);
+                @Nullable Object request = pendingRequests.remove(id);
+                if (request != null) {
+                    invariants.onResponse(link.from, request, body);
                 }
             }
         }
@@ -314,14 +315,14 @@ final class FaultyNetwork implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        for (Door door : doors.values()) {
+        for (ServerProxy proxy : proxies.values()) {
             try {
-                door.socket.close();
+                proxy.socket.close();
             } catch (IOException e) {
                 // Errors on close do not matter here.
             }
         }
         sockets.forEach(FaultyNetwork::closeQuietly);
-        later.shutdownNow();
+        scheduler.shutdownNow();
     }
 }

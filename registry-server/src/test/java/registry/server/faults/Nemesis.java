@@ -12,25 +12,25 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import registry.rpc.membership.MembershipView.State;
 import registry.server.faults.FaultCluster.Node;
-import registry.server.faults.FaultyNetwork.Weather;
+import registry.server.faults.FaultyNetwork.LinkCondition;
 
 /** A fault injector that applies randomly chosen faults to a cluster. */
 final class Nemesis {
     /** A type of fault. */
     enum Fault {
-        STORM,
+        LOSSY_NETWORK,
         PARTITION,
         ONE_WAY,
-        FINE,
+        HEAL_NETWORK,
         KILL,
         POWER_CUT,
         KILL_LEADER,
         POWER_CUT_OF_ALL,
         POWER_CUT_AT_A_VOTE,
         RESTART,
-        HAND_OVER,
+        TRANSFER_LEADERSHIP,
         SUSPECT,
-        OUTRUN,
+        FORCE_SNAPSHOT_INSTALL,
         LEAVE_AND_RETURN,
         WIPE
     }
@@ -38,31 +38,31 @@ final class Nemesis {
     private final FaultCluster cluster;
     private final Random random;
     private final AtomicBoolean armed = new AtomicBoolean();
-    private final Map<Fault, Integer> done = new EnumMap<>(Fault.class);
+    private final Map<Fault, Integer> counts = new EnumMap<>(Fault.class);
 
     Nemesis(FaultCluster cluster, Random random) {
         this.cluster = cluster;
         this.random = random;
-        cluster.promises.onVote(this::voted);
+        cluster.invariants.onVote(this::voted);
     }
 
     /** Returns how often each fault has been injected. */
-    Map<Fault, Integer> done() {
-        return done;
+    Map<Fault, Integer> counts() {
+        return counts;
     }
 
-    void rage(Duration time) {
-        long end = System.nanoTime() + time.toNanos();
+    void injectFaultsFor(Duration duration) {
+        long end = System.nanoTime() + duration.toNanos();
         while (System.nanoTime() - end < 0) {
             Fault fault = Fault.values()[random.nextInt(Fault.values().length)];
-            if (strike(fault)) {
-                done.merge(fault, 1, Integer::sum);
+            if (inject(fault)) {
+                counts.merge(fault, 1, Integer::sum);
             }
-            rest(50 + random.nextInt(600));
+            sleepMillis(50 + random.nextInt(600));
         }
     }
 
-    private static void rest(int millis) {
+    private static void sleepMillis(int millis) {
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
@@ -70,12 +70,12 @@ final class Nemesis {
      * Injects a fault. Returns false if the fault cannot be injected in the cluster's current
      * state.
      */
-    boolean strike(Fault fault) {
+    boolean inject(Fault fault) {
         switch (fault) {
-            case STORM -> storm();
+            case LOSSY_NETWORK -> makeNetworkLossy();
             case PARTITION -> partition();
             case ONE_WAY -> oneWay();
-            case FINE -> cluster.weather(Weather.FINE);
+            case HEAL_NETWORK -> cluster.setAllLinks(LinkCondition.HEALTHY);
             case KILL -> anyNode().kill(false);
             case POWER_CUT -> anyNode().kill(true);
             case KILL_LEADER -> {
@@ -87,17 +87,17 @@ final class Nemesis {
                 return onLeader(leader -> leader.kill(true));
             }
             case RESTART -> cluster.nodes.forEach(Node::start);
-            case HAND_OVER -> {
+            case TRANSFER_LEADERSHIP -> {
                 return onLeader(leader -> {
-                    ServerIncarnation life = leader.life();
-                    if (life != null) {
-                        life.handOver();
+                    ServerIncarnation incarnation = leader.incarnation();
+                    if (incarnation != null) {
+                        incarnation.relinquishLeadership();
                     }
                 });
             }
             case SUSPECT -> suspect();
-            case OUTRUN -> {
-                return outrun();
+            case FORCE_SNAPSHOT_INSTALL -> {
+                return forceSnapshotInstall();
             }
             case LEAVE_AND_RETURN -> {
                 return leaveAndReturn();
@@ -113,21 +113,21 @@ final class Nemesis {
         return cluster.nodes.get(random.nextInt(cluster.nodes.size()));
     }
 
-    private interface Deed {
-        void to(Node node);
+    private interface NodeAction {
+        void applyTo(Node node);
     }
 
-    private boolean onLeader(Deed deed) {
+    private boolean onLeader(NodeAction action) {
         Node leader = cluster.leader();
         if (leader != null) {
-            deed.to(leader);
+            action.applyTo(leader);
         }
         return leader != null;
     }
 
-    private void storm() {
-        cluster.weather(
-                new Weather(
+    private void makeNetworkLossy() {
+        cluster.setAllLinks(
+                new LinkCondition(
                         false,
                         random.nextDouble() * 0.3,
                         random.nextDouble() * 0.2,
@@ -141,8 +141,8 @@ final class Nemesis {
         int split = 1 + random.nextInt(shuffled.size() - 1);
         for (Node a : shuffled.subList(0, split)) {
             for (Node b : shuffled.subList(split, shuffled.size())) {
-                cluster.network.weather(a.name, b.name, Weather.CUT);
-                cluster.network.weather(b.name, a.name, Weather.CUT);
+                cluster.network.setLink(a.name, b.name, LinkCondition.CUT);
+                cluster.network.setLink(b.name, a.name, LinkCondition.CUT);
             }
         }
     }
@@ -153,12 +153,14 @@ final class Nemesis {
      */
     private void oneWay() {
         Node one = anyNode();
-        boolean hears = random.nextBoolean();
+        boolean cutIncoming = random.nextBoolean();
         boolean all = random.nextBoolean();
         for (Node other : cluster.nodes) {
             if (other != one) {
-                cluster.network.weather(
-                        hears ? other.name : one.name, hears ? one.name : other.name, Weather.CUT);
+                cluster.network.setLink(
+                        cutIncoming ? other.name : one.name,
+                        cutIncoming ? one.name : other.name,
+                        LinkCondition.CUT);
                 if (!all) {
                     return;
                 }
@@ -188,11 +190,11 @@ final class Nemesis {
     /** Makes gossip briefly report a running server as failed. */
     private void suspect() {
         Node node = anyNode();
-        if (node.life() != null) {
-            cluster.gossip.state(node.name, State.FAILED);
-            rest(random.nextInt(400));
-            if (node.life() != null) {
-                cluster.gossip.state(node.name, State.ALIVE);
+        if (node.incarnation() != null) {
+            cluster.gossip.setState(node.name, State.FAILED);
+            sleepMillis(random.nextInt(400));
+            if (node.incarnation() != null) {
+                cluster.gossip.setState(node.name, State.ALIVE);
             }
         }
     }
@@ -201,79 +203,80 @@ final class Nemesis {
      * Isolates a server until the leader has truncated the entries that it is missing, which forces
      * a snapshot install.
      */
-    private boolean outrun() {
+    private boolean forceSnapshotInstall() {
         Node node = anyNode();
-        ServerIncarnation alone = node.life();
-        if (alone == null) {
+        ServerIncarnation isolated = node.incarnation();
+        if (isolated == null) {
             return false;
         }
         for (Node other : cluster.nodes) {
-            cluster.network.weather(node.name, other.name, Weather.CUT);
-            cluster.network.weather(other.name, node.name, Weather.CUT);
+            cluster.network.setLink(node.name, other.name, LinkCondition.CUT);
+            cluster.network.setLink(other.name, node.name, LinkCondition.CUT);
         }
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(4);
-        while (!isOutrun(alone) && System.nanoTime() - end < 0) {
-            rest(50);
+        while (!needsSnapshot(isolated) && System.nanoTime() - end < 0) {
+            sleepMillis(50);
         }
-        boolean outrun = isOutrun(alone);
-        cluster.weather(Weather.FINE);
-        return outrun;
+        boolean needsSnapshot = needsSnapshot(isolated);
+        cluster.setAllLinks(LinkCondition.HEALTHY);
+        return needsSnapshot;
     }
 
-    private boolean isOutrun(ServerIncarnation alone) {
+    private boolean needsSnapshot(ServerIncarnation isolated) {
         Node leader = cluster.leader();
-        ServerIncarnation leads = leader == null ? null : leader.life();
-        return leads != null
-                && leads != alone
-                && number(leads, "first_log_index") > number(alone, "last_log_index") + 1;
+        ServerIncarnation leaderIncarnation = leader == null ? null : leader.incarnation();
+        return leaderIncarnation != null
+                && leaderIncarnation != isolated
+                && stat(leaderIncarnation, "first_log_index")
+                        > stat(isolated, "last_log_index") + 1;
     }
 
-    private static long number(ServerIncarnation life, String figure) {
-        return Long.parseLong(life.consensus.stats().getOrDefault(figure, "0"));
+    private static long stat(ServerIncarnation incarnation, String name) {
+        return Long.parseLong(incarnation.consensus.stats().getOrDefault(name, "0"));
     }
 
     /** Wipes the disk of one server. This is safe only while the cluster is healthy. */
     private boolean wipe() {
-        if (!isQuiet()) {
+        if (!healAndAwaitHealthy()) {
             return false;
         }
         Node node = anyNode();
         node.wipe();
-        rest(random.nextInt(300));
+        sleepMillis(random.nextInt(300));
         node.start();
-        cluster.awaitWhole(Duration.ofSeconds(60));
+        cluster.awaitHealthy(Duration.ofSeconds(60));
         return true;
     }
 
     private boolean leaveAndReturn() {
-        if (!isQuiet()) {
+        if (!healAndAwaitHealthy()) {
             return false;
         }
         Node node = anyNode();
-        ServerIncarnation leaving = node.life();
+        ServerIncarnation leaving = node.incarnation();
         if (leaving == null) {
             return false;
         }
-        leaving.handOver();
-        cluster.gossip.state(node.name, State.LEFT);
+        leaving.relinquishLeadership();
+        cluster.gossip.setState(node.name, State.LEFT);
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(2);
         // The server may never learn of its removal, because the leader stops replicating to it.
-        while (leaving.votes() && System.nanoTime() - end < 0) {
-            rest(20);
+        while (leaving.isVoter() && System.nanoTime() - end < 0) {
+            sleepMillis(20);
         }
         node.kill(false);
         node.start();
-        cluster.awaitWhole(Duration.ofSeconds(60));
+        cluster.awaitHealthy(Duration.ofSeconds(60));
         return true;
     }
 
     /** Heals all faults and returns whether the cluster becomes healthy. */
-    private boolean isQuiet() {
+    private boolean healAndAwaitHealthy() {
         armed.set(false);
-        cluster.weather(Weather.FINE);
+        cluster.setAllLinks(LinkCondition.HEALTHY);
         cluster.nodes.forEach(Node::start);
         try {
-            cluster.awaitWhole(Duration.ofSeconds(60));
+            cluster.awaitHealthy(Duration.ofSeconds(60));
             return true;
         } catch (org.awaitility.core.ConditionTimeoutException e) {
             return false;
@@ -281,9 +284,9 @@ final class Nemesis {
     }
 
     /** Heals the network and restarts all crashed servers. */
-    void relent() {
+    void healAll() {
         armed.set(false);
-        cluster.weather(Weather.FINE);
+        cluster.setAllLinks(LinkCondition.HEALTHY);
         cluster.nodes.forEach(Node::start);
     }
 }

@@ -22,7 +22,7 @@ class PeerAddressCopyTest {
     @Test
     void missingCopyDoesNotMeanThatServerHasNoPeers() {
         try (var cluster = new FaultCluster(tmp, 1).start()) {
-            Path dataDir = cluster.nodes.getFirst().life().dir;
+            Path dataDir = cluster.nodes.getFirst().incarnation().dir;
             await().atMost(60, SECONDS)
                     .untilAsserted(() ->
                             assertThat(RaftStorage.hasPeers(new RowBackups(dataDir).read()))
@@ -35,22 +35,22 @@ class PeerAddressCopyTest {
     void restartRewritesLostCopyAlthoughAddressesAreUnchanged() {
         try (var cluster = new FaultCluster(tmp, 3).start()) {
             Node node = cluster.nodes.getFirst();
-            awaitCopies(node);
+            awaitBackups(node);
 
             // The simulated crash leaves only the database and the snapshots.
             node.kill(false);
             node.start();
 
-            awaitCopies(node);
+            awaitBackups(node);
         }
     }
 
-    private static void awaitCopies(Node node) {
+    private static void awaitBackups(Node node) {
         await().atMost(60, SECONDS)
                 .untilAsserted(() -> {
-                    List<RowBackups.Row> copies = new RowBackups(node.life().dir).read();
-                    assertThat(RaftStorage.hasPeers(copies)).contains(true);
-                    assertThat(RaftStorage.clusterId(copies)).isNotEmpty();
+                    List<RowBackups.Row> backups = new RowBackups(node.incarnation().dir).read();
+                    assertThat(RaftStorage.hasPeers(backups)).contains(true);
+                    assertThat(RaftStorage.clusterId(backups)).isNotEmpty();
                 });
     }
 }

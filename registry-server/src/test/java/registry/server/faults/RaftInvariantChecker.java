@@ -18,7 +18,7 @@ final class RaftInvariantChecker {
 
     private final Map<Long, String> leaders = new ConcurrentHashMap<>();
     private final Map<String, Vote> votes = new ConcurrentHashMap<>();
-    private final List<String> broken = new CopyOnWriteArrayList<>();
+    private final List<String> violations = new CopyOnWriteArrayList<>();
     private volatile Consumer<String> onVote = voter -> {};
 
     /** Sets a listener that receives the name of a voter while its vote is still in transit. */
@@ -30,55 +30,56 @@ final class RaftInvariantChecker {
      * Inspects a request. Returns a value to pass to {@link #onResponse}, or null if the response
      * is not of interest.
      */
-    @Nullable Object asked(byte type, byte[] body) {
-        Wire.leadership(type, body).ifPresent(this::reigns);
+    @Nullable Object onRequest(byte type, byte[] body) {
+        Wire.leadership(type, body).ifPresent(this::recordLeader);
         return Wire.candidacy(type, body).orElse(null);
     }
 
-    private void reigns(Wire.Leadership reign) {
-        String known = leaders.putIfAbsent(reign.term(), reign.leader());
-        if (known != null && !known.equals(reign.leader())) {
-            broken.add(
+    private void recordLeader(Wire.Leadership leadership) {
+        String known = leaders.putIfAbsent(leadership.term(), leadership.leader());
+        if (known != null && !known.equals(leadership.leader())) {
+            violations.add(
                     "term %d has two leaders: %s and %s"
-                            .formatted(reign.term(), known, reign.leader()));
+                            .formatted(leadership.term(), known, leadership.leader()));
         }
     }
 
-    void answered(String voter, Object asked, byte[] reply) {
-        if (!(asked instanceof Wire.Candidacy candidacy) || !Wire.grantsVote(reply)) {
+    void onResponse(String voter, Object request, byte[] reply) {
+        if (!(request instanceof Wire.Candidacy candidacy) || !Wire.grantsVote(reply)) {
             return;
         }
         Vote vote = new Vote(candidacy.term(), candidacy.candidate());
         Vote last = votes.put(voter, vote);
         if (last != null && last.term() == vote.term() && !last.equals(vote)) {
-            broken.add("%s voted twice: %s and %s".formatted(voter, last, vote));
+            violations.add("%s voted twice: %s and %s".formatted(voter, last, vote));
         }
         onVote.accept(voter);
     }
 
     /** Checks the term and vote that a restarting server finds on its disk. */
-    void reborn(String server, long term, String votedFor) {
-        Vote given = votes.get(server);
-        if (given == null) {
+    void onRestart(String server, long term, String votedFor) {
+        Vote granted = votes.get(server);
+        if (granted == null) {
             return;
         }
-        boolean kept =
-                term > given.term() || term == given.term() && votedFor.equals(given.candidate());
-        if (!kept) {
-            broken.add(
+        boolean persisted =
+                term > granted.term()
+                        || term == granted.term() && votedFor.equals(granted.candidate());
+        if (!persisted) {
+            violations.add(
                     "%s lost %s: its disk has term %d, vote %s"
-                            .formatted(server, given, term, votedFor));
+                            .formatted(server, granted, term, votedFor));
         }
     }
 
     /**
      * Discards the vote of a server whose disk was wiped, because it returns with a new Raft ID.
      */
-    void wiped(String server) {
+    void onWipe(String server) {
         votes.remove(server);
     }
 
-    List<String> broken() {
-        return List.copyOf(broken);
+    List<String> violations() {
+        return List.copyOf(violations);
     }
 }

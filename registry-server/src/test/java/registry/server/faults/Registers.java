@@ -27,9 +27,9 @@ import registry.rpc.Consistency;
  * acknowledged writes must be applied, and rejected writes must not be applied.
  */
 final class Registers implements AutoCloseable {
-    private static final int BALLAST = 200;
-    private static final long THOUGHT_NANOS = TimeUnit.MILLISECONDS.toNanos(8);
-    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final int PADDING_BYTES = 200;
+    private static final long MAX_THINK_TIME_NANOS = TimeUnit.MILLISECONDS.toNanos(8);
+    private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private static final long ANY = -1;
 
@@ -53,9 +53,9 @@ final class Registers implements AutoCloseable {
 
     private final FaultCluster cluster;
     private final Map<String, List<Call>> histories = new ConcurrentHashMap<>();
-    private final List<String> broken = Collections.synchronizedList(new ArrayList<>());
+    private final List<String> violations = Collections.synchronizedList(new ArrayList<>());
     private final Map<String, Boolean> acknowledged = new ConcurrentHashMap<>();
-    private final java.util.Set<String> refused = ConcurrentHashMap.newKeySet();
+    private final java.util.Set<String> rejected = ConcurrentHashMap.newKeySet();
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicLong values = new AtomicLong();
     private final AtomicLong reads = new AtomicLong();
@@ -86,7 +86,7 @@ final class Registers implements AutoCloseable {
     private final class Client implements Runnable {
         private final String key;
         private final Random random;
-        private Answer seen = Answer.ABSENT;
+        private ReadResult seen = ReadResult.ABSENT;
 
         Client(String key, Random random) {
             this.key = key;
@@ -96,43 +96,44 @@ final class Registers implements AutoCloseable {
         @Override
         public void run() {
             while (!closed) {
-                boolean answered =
+                boolean succeeded =
                         switch (random.nextInt(4)) {
                             case 0 -> write(false);
                             case 1 -> write(true);
                             default -> read();
                         };
-                LockSupport.parkNanos(answered ? random.nextLong(THOUGHT_NANOS) : PAUSE_NANOS);
+                LockSupport.parkNanos(
+                        succeeded ? random.nextLong(MAX_THINK_TIME_NANOS) : RETRY_DELAY_NANOS);
             }
         }
 
         private boolean read() {
             FaultCluster.Node node = cluster.nodes.get(random.nextInt(cluster.nodes.size()));
-            ServerIncarnation server = node.life();
+            ServerIncarnation server = node.incarnation();
             if (server == null) {
                 return false;
             }
             long called = System.nanoTime();
             try {
-                Answer answer;
+                ReadResult result;
                 if (server.isReadyLeader() && random.nextBoolean()) {
-                    answer = Answer.of(server, key, Consistency.CONSISTENT);
+                    result = ReadResult.of(server, key, Consistency.CONSISTENT);
                 } else {
                     ServerIncarnation.await(server.readIndex(), Duration.ofSeconds(5));
-                    answer = Answer.of(server, key, Consistency.STALE);
+                    result = ReadResult.of(server, key, Consistency.STALE);
                 }
                 long returned = System.nanoTime();
                 if (server.isDead()) {
                     return false;
                 }
-                note(false, answer.value(), ANY, called, returned);
+                record(false, result.value(), ANY, called, returned);
                 reads.incrementAndGet();
-                seen = answer;
+                seen = result;
                 return true;
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 return false;
-            } catch (Exception refusedOrLate) {
+            } catch (Exception rejectedOrTimedOut) {
                 return false;
             }
         }
@@ -142,13 +143,15 @@ final class Registers implements AutoCloseable {
             if (node == null || random.nextInt(50) == 0) {
                 node = cluster.nodes.get(random.nextInt(cluster.nodes.size()));
             }
-            ServerIncarnation server = node.life();
+            ServerIncarnation server = node.incarnation();
             if (server == null) {
                 lastLeader = null;
                 return false;
             }
             String value = "v" + values.incrementAndGet();
-            byte[] bytes = (value + " ".repeat(BALLAST + random.nextInt(BALLAST))).getBytes(UTF_8);
+            byte[] bytes =
+                    (value + " ".repeat(PADDING_BYTES + random.nextInt(PADDING_BYTES)))
+                            .getBytes(UTF_8);
             KvWrite write =
                     swap
                             ? new KvWrite(KvWrite.Verb.CAS, key, bytes, 0, seen.modified(), null)
@@ -159,25 +162,26 @@ final class Registers implements AutoCloseable {
                 boolean done = server.write(write);
                 long returned = System.nanoTime();
                 if (server.isDead()) {
-                    note(true, value, expected, called, 0);
+                    record(true, value, expected, called, 0);
                     return false;
                 }
                 lastLeader = node;
                 acknowledged.put(value, done);
-                note(true, value, expected, called, returned);
+                record(true, value, expected, called, returned);
                 return true;
             } catch (ApiException e) {
                 lastLeader = null;
                 if (e.kind() == Kind.NO_LEADER || e.kind() == Kind.OVERLOADED) {
-                    refused.add(value);
+                    rejected.add(value);
                 } else {
-                    note(true, value, expected, called, 0);
+                    record(true, value, expected, called, 0);
                 }
                 return false;
             }
         }
 
-        private void note(boolean writes, String value, long expected, long called, long returned) {
+        private void record(
+                boolean writes, String value, long expected, long called, long returned) {
             histories.get(key).add(new Call(writes, value, expected, called, returned));
         }
     }
@@ -189,7 +193,7 @@ final class Registers implements AutoCloseable {
         for (Thread thread : threads) {
             try {
                 if (!thread.join(Duration.ofSeconds(40))) {
-                    broken.add("a client did not stop: " + List.of(thread.getStackTrace()));
+                    violations.add("a client did not stop: " + List.of(thread.getStackTrace()));
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -201,31 +205,31 @@ final class Registers implements AutoCloseable {
      * Returns the violations in the history. Call this after {@link #close}, once all servers have
      * caught up.
      */
-    List<String> judge() {
+    List<String> verify() {
         acknowledged.forEach((value, done) -> {
             AppliedWrites.Applied applied = cluster.applied.of(value);
             if (applied == null || applied.written() != done) {
-                broken.add(
+                violations.add(
                         "write %s was acknowledged with result %s, but was applied as %s"
                                 .formatted(value, done, applied));
             }
         });
-        for (String value : refused) {
+        for (String value : rejected) {
             if (cluster.applied.of(value) != null) {
-                broken.add(
+                violations.add(
                         "write %s was rejected, but was applied as %s"
                                 .formatted(value, cluster.applied.of(value)));
             }
         }
-        histories.forEach(this::judge);
-        return broken;
+        histories.forEach(this::checkLinearizable);
+        return violations;
     }
 
     /**
      * Checks one key's history. The log orders the writes, so the history is linearizable exactly
      * if no operation has an earlier state than an operation that returned before it started.
      */
-    private void judge(String key, List<Call> calls) {
+    private void checkLinearizable(String key, List<Call> calls) {
         List<Step> steps = calls.stream().flatMap(call -> step(key, call).stream()).toList();
         Iterator<Step> returned =
                 steps.stream().sorted(Comparator.comparingLong(Step::returned)).iterator();
@@ -238,7 +242,7 @@ final class Registers implements AutoCloseable {
                 ended = returned.next();
             }
             if (newest.returned() < step.call().called() && newest.state() > step.state()) {
-                broken.add(
+                violations.add(
                         "%s: %s started after %s returned, but has an earlier state"
                                 .formatted(key, step, newest));
             }
@@ -250,7 +254,7 @@ final class Registers implements AutoCloseable {
         AppliedWrites.Applied applied = cluster.applied.of(call.value());
         if (!call.writes()) {
             if (applied == null && !call.value().isEmpty()) {
-                broken.add(key + ": read returned a value that was never written: " + call);
+                violations.add(key + ": read returned a value that was never written: " + call);
             }
             long found = applied == null ? 0 : applied.index();
             return Optional.of(new Step(call, call.returned(), 2 * found + 1));
@@ -260,7 +264,7 @@ final class Registers implements AutoCloseable {
         }
         long before = cluster.applied.lastChange(key, applied.index());
         if (call.expected() != ANY && applied.written() != (before == call.expected())) {
-            broken.add(
+            violations.add(
                     "%s: wrong result for %s at ModifyIndex %d: %s"
                             .formatted(key, call, before, applied));
         }

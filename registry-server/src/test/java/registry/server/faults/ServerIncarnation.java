@@ -44,7 +44,7 @@ final class ServerIncarnation implements AutoCloseable {
     final TornStore store;
     final StateStore state;
     final Consensus consensus;
-    private final RaftStorage disk;
+    private final RaftStorage storage;
     private final Transport transport;
     private final BlockingQueries blockingReads;
     private final LogProposer proposer;
@@ -69,24 +69,24 @@ final class ServerIncarnation implements AutoCloseable {
         this.dir = dir;
         this.address = config.address() + ":" + config.rpcPort();
         this.store = TornStore.open(dir);
-        this.disk = new RaftStorage(store, config.dataDir(), config.nodeName());
+        this.storage = new RaftStorage(store, config.dataDir(), config.nodeName());
         this.state = new StateStore(new StateWatches(BlockingQueries::wake));
-        var answers = BlockingQueries.cache();
+        var responseCache = BlockingQueries.cache();
         var signals = new Semaphore(0);
         var fsm =
                 new Fsm(
                         state,
                         System::nanoTime,
                         signals::release,
-                        answers::clear,
+                        responseCache::clear,
                         line -> store.stop(4),
                         HeapMonitor.ofProcess());
-        this.transport = new Transport(disk::clusterId, null);
+        this.transport = new Transport(storage::clusterId, null);
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         listening.accept(at.getPort());
         this.consensus =
                 new ClusterConsensus(
-                        disk,
+                        storage,
                         config,
                         new Observed(fsm, log),
                         transport,
@@ -96,14 +96,14 @@ final class ServerIncarnation implements AutoCloseable {
         this.proposer = new LogProposer(consensus, fsm, System::currentTimeMillis);
         var kv = new KvEndpoint(proposer, false);
         this.blockingReads =
-                new BlockingQueries(state, consensus, kv::get, answers, new OpenAccess());
+                new BlockingQueries(state, consensus, kv::get, responseCache, new OpenAccess());
         this.leader =
                 new LeaderLoop(fsm::leadingTerm, signals, List.of(), blockingReads::leadershipLost);
         leader.start();
     }
 
     String raftId() {
-        return disk.raftId();
+        return storage.raftId();
     }
 
     boolean write(KvWrite write) {
@@ -124,17 +124,17 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     /** Returns whether this server's own Raft configuration has a voter at its address. */
-    boolean votes() {
+    boolean isVoter() {
         return consensus.peers().stream()
                 .anyMatch(peer -> peer.voter() && peer.address().equals(address));
     }
 
-    void handOver() {
+    void relinquishLeadership() {
         consensus.relinquishLeadership();
     }
 
     /** Returns the number of snapshots that this server has installed from a leader. */
-    int installed() {
+    int installedSnapshots() {
         return loads.get();
     }
 
@@ -160,7 +160,7 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     /** Marks this server as crashed, so that clients ignore its responses. */
-    void die() {
+    void markCrashed() {
         dead = true;
     }
 
@@ -226,7 +226,7 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     /** Waits for a ReadIndex request to complete. */
-    static void await(CompletableFuture<Void> verified, Duration limit) throws Exception {
-        verified.get(limit.toMillis(), TimeUnit.MILLISECONDS);
+    static void await(CompletableFuture<Void> readIndex, Duration timeout) throws Exception {
+        readIndex.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     }
 }

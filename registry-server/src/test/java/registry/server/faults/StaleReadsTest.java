@@ -49,7 +49,7 @@ class StaleReadsTest {
 
     private static ApiResponse read(Node node) {
         try {
-            return node.life().call(READ);
+            return node.incarnation().call(READ);
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
         }
@@ -65,13 +65,20 @@ class StaleReadsTest {
         cluster.put("large enough for a snapshot", "x".repeat(50_000));
         await().atMost(60, SECONDS)
                 .until(() ->
-                        !restarted.life().consensus.stats().get("last_snapshot_index").equals("0"));
+                        !restarted
+                                .incarnation()
+                                .consensus
+                                .stats()
+                                .get("last_snapshot_index")
+                                .equals("0"));
         cluster.put("key", "new");
         cluster.nodes.forEach(node -> node.kill(false));
 
         restarted.start();
 
-        assertThat(restarted.life().state.current().index()).as("snapshot loaded").isPositive();
+        assertThat(restarted.incarnation().state.current().index())
+                .as("snapshot loaded")
+                .isPositive();
         assertThatThrownBy(() -> read(restarted)).hasMessage("No cluster leader");
         cluster.nodes.forEach(Node::start);
         String firstValue =
@@ -84,7 +91,7 @@ class StaleReadsTest {
     @Test
     void followerThatReceivesHeartbeatsButCannotApplyReportsItsTrueAge() {
         Node follower = cluster.followers().getFirst();
-        CompletableFuture<Void> disk = follower.life().store.hang();
+        CompletableFuture<Void> disk = follower.incarnation().store.hang();
         try {
             cluster.put("key", "new");
             long changed = System.nanoTime();

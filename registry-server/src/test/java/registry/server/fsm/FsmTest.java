@@ -78,7 +78,11 @@ class FsmTest {
     private Fsm fsm(int used) {
         var heap =
                 new HeapMonitor(
-                        160, () -> used, () -> new HeapMonitor.Old(used, used), () -> {}, () -> 0);
+                        160,
+                        () -> used,
+                        () -> new HeapMonitor.OldGenUsage(used, used),
+                        () -> {},
+                        () -> 0);
         return new Fsm(store, nanos::get, () -> {}, () -> {}, halted::add, heap);
     }
 

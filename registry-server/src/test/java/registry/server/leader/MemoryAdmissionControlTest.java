@@ -51,7 +51,7 @@ class MemoryAdmissionControlTest {
                     new HeapMonitor(
                             40 * MB,
                             () -> live,
-                            () -> new HeapMonitor.Old(live, live),
+                            () -> new HeapMonitor.OldGenUsage(live, live),
                             () -> {},
                             () -> 0),
                     Features.tables());

@@ -146,12 +146,12 @@ public final class LocalConsensus implements Consensus {
 
     @Override
     public void removeVoter(String raftId) {
-        throw ApiException.refused("cannot remove the only voter");
+        throw ApiException.rejected("cannot remove the only voter");
     }
 
     @Override
     public void transferLeadership(String id) {
-        throw ApiException.refused("cannot transfer leadership: no other voter is responding");
+        throw ApiException.rejected("cannot transfer leadership: no other voter is responding");
     }
 
     @Override

@@ -105,7 +105,7 @@ class BlockingQueriesTest {
                             .streamed(true);
             ApiResponse reply = test.ask(streamed).join();
             assertThat(reply.content()).isNotNull();
-            assertThat(reply.whole(1 << 20).body()).hasSizeGreaterThan(200_000);
+            assertThat(reply.buffered(1 << 20).body()).hasSizeGreaterThan(200_000);
         }
     }
 

@@ -143,7 +143,7 @@ class LeaderForwarderTest {
 
     private static boolean write(RpcTarget server, KvWrite write, int millis)
             throws InterruptedException {
-        return isTrue(server.ask(TestServer.request(write), within(millis)));
+        return isTrue(server.send(TestServer.request(write), within(millis)));
     }
 
     private static boolean isTrue(ApiResponse reply) {
@@ -170,7 +170,7 @@ class LeaderForwarderTest {
 
     private TestServer.Pending ask(ServerRequest request, int patienceMillis) {
         RpcTarget server = overLink();
-        return new TestServer.Pending(() -> server.ask(request, within(patienceMillis)));
+        return new TestServer.Pending(() -> server.send(request, within(patienceMillis)));
     }
 
     private RpcTarget overLink() {
@@ -216,14 +216,14 @@ class LeaderForwarderTest {
         PeerDialer peer = dial(at, tls("", ""));
         ServerRequest read = get("a", 0, Consistency.STALE);
         var asAgent = new RemoteServer("n3", peer, false);
-        assertThat(asAgent.ask(read, within(5_000)).found()).isFalse();
+        assertThat(asAgent.send(read, within(5_000)).found()).isFalse();
         var asServer = new RemoteServer("n3", peer, true);
-        assertThatThrownBy(() -> asServer.ask(read, within(5_000)))
+        assertThatThrownBy(() -> asServer.send(read, within(5_000)))
                 .hasMessageContaining("only servers send requests on");
         assertThatThrownBy(() -> write(asServer, set("a", "1"), 5_000))
                 .hasMessageContaining("only servers send requests on");
         PeerDialer known = dial(at, tls("server.pem", "server.key"));
-        assertThat(new RemoteServer("n3", known, true).ask(read, within(5_000)).found()).isFalse();
+        assertThat(new RemoteServer("n3", known, true).send(read, within(5_000)).found()).isFalse();
     }
 
     @Test
@@ -239,7 +239,7 @@ class LeaderForwarderTest {
     void staleIsAnsweredHereWithItsAge() throws InterruptedException {
         ApiResponse stale = sentOn.call(get("a", 0, Consistency.STALE));
         assertThat(stale.lastContactMillis()).isEqualTo(42);
-        assertThat(stale.known().filtered()).isTrue();
+        assertThat(stale.queryMeta().filtered()).isTrue();
         assertThat(stale.index()).isEqualTo(7);
     }
 
@@ -278,7 +278,7 @@ class LeaderForwarderTest {
             await().until(() -> peer.connection() != null);
             var server = new RemoteServer("follower", peer, false);
             new TestServer.Pending(
-                    () -> server.ask(get("a", index, Consistency.DEFAULT), within(1000)));
+                    () -> server.send(get("a", index, Consistency.DEFAULT), within(1000)));
             await().until(() -> sentOnToLeader() == 1);
         }
         await().until(() -> sentOnToLeader() == 0);
@@ -296,7 +296,7 @@ class LeaderForwarderTest {
         var refused = new ConcurrentLinkedQueue<Throwable>();
         for (int n = 0; n < 12_010; n++) {
             RpcTarget server = connections.get(n % 2);
-            new TestServer.Pending(() -> server.ask(never, within(1000)))
+            new TestServer.Pending(() -> server.send(never, within(1000)))
                     .exceptionally(e -> {
                         refused.add(e);
                         return null;
@@ -325,7 +325,7 @@ class LeaderForwarderTest {
                         });
         assertThatThrownBy(() ->
                         overLink()
-                                .ask(
+                                .send(
                                         ServerRequest.of(
                                                         new RpcRoute.Unknown(
                                                                 "No.Such", RpcRoute.Kind.WRITE))
@@ -354,13 +354,13 @@ class LeaderForwarderTest {
                         .path("AccessorID")
                         .asText();
         var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), own);
-        assertThatThrownBy(() -> server.ask(delete.withToken("root"), within(1000)))
+        assertThatThrownBy(() -> server.send(delete.withToken("root"), within(1000)))
                 .hasMessage("Deletion of the request's authorization token is not permitted");
         assertThatThrownBy(() -> write(server, set("a", "2"), 1000))
                 .hasMessageStartingWith("Permission denied: anonymous token");
         ServerRequest read = get("a", 0, Consistency.DEFAULT);
-        assertThat(server.ask(read.withToken("root"), within(1000)).found()).isTrue();
-        assertThatThrownBy(() -> server.ask(read, within(1000)))
+        assertThat(server.send(read.withToken("root"), within(1000)).found()).isTrue();
+        assertThatThrownBy(() -> server.send(read, within(1000)))
                 .hasMessageContaining("Permission denied: anonymous token");
     }
 
@@ -369,7 +369,7 @@ class LeaderForwarderTest {
         follower.leader = "";
         assertThatThrownBy(() -> write(overLink(), set("a", "1"), 100))
                 .hasMessage("No cluster leader");
-        assertThatThrownBy(() -> overLink().ask(get("a", 0, Consistency.DEFAULT), within(100)))
+        assertThatThrownBy(() -> overLink().send(get("a", 0, Consistency.DEFAULT), within(100)))
                 .hasMessageContaining("No cluster leader");
     }
 
@@ -484,7 +484,7 @@ class LeaderForwarderTest {
     @Test
     void whatWasSentOnIsNotSentOnAgain() {
         follower.leader = "127.0.0.1:" + followerAddress.getPort();
-        assertThatThrownBy(() -> overLink().ask(get("a", 0, Consistency.DEFAULT), within(200)))
+        assertThatThrownBy(() -> overLink().send(get("a", 0, Consistency.DEFAULT), within(200)))
                 .hasMessageContaining("No cluster leader");
     }
 
@@ -595,7 +595,7 @@ class LeaderForwarderTest {
                         "web",
                         Map.of("tag", Collections.nCopies(200, "some-tag")));
         assertThat(sentOn.call(small).status()).isEqualTo(200);
-        try (var _ = ClientQuota.FORWARDED_REQUESTS.take("flooder", Long.MAX_VALUE)) {
+        try (var _ = ClientQuota.FORWARDED_REQUESTS.acquire("flooder", Long.MAX_VALUE)) {
             var delayed = new TestServer.Pending(() -> sentOn.call(large.withClient("flooder")));
             assertThat(sentOn.call(large.withClient("other")).status()).isEqualTo(200);
             assertThat(sentOn.call(small.withClient("flooder")).status()).isEqualTo(200);

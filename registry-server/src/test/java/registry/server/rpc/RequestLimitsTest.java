@@ -101,7 +101,7 @@ class RequestLimitsTest {
     private ApiResponse send(ServerRequest request) throws InterruptedException {
         var attempts =
                 new RetryState(null, 5_000, 5_000, Duration.ofSeconds(30), System.nanoTime());
-        return remote.ask(request, attempts);
+        return remote.send(request, attempts);
     }
 
     private String text(ServerRequest request) throws InterruptedException {

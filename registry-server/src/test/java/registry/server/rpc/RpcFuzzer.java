@@ -79,7 +79,9 @@ public final class RpcFuzzer {
                         Duration.ZERO,
                         "tag=t",
                         "filter=Node.Node==n"));
-        Corpus.add(RpcCodec.answer(ApiResponse.json(Json.write(true)).with("Header", "value")));
+        Corpus.add(
+                RpcCodec.encodeResponse(
+                        ApiResponse.json(Json.write(true)).with("Header", "value")));
         Corpus.add(RpcCodec.status(RemoteServer.Status.NONE));
         Corpus.add(RpcCodec.error(ApiException.noLeader()));
     }
@@ -93,9 +95,9 @@ public final class RpcFuzzer {
     }
 
     public static void fuzzerTestOneInput(byte[] input) throws Exception {
-        decode(() -> RpcCodec.answer(input, _ -> {}));
+        decode(() -> RpcCodec.decodeResponse(input, _ -> {}));
         decode(() -> RpcCodec.status(input));
-        decode(() -> RpcCodec.piece(input));
+        decode(() -> RpcCodec.chunk(input));
         RpcCodec.RpcRequest ask = decode(() -> RpcCodec.RpcRequest.of(input, ServerRoutes::find));
         if (ask == null) {
             return;

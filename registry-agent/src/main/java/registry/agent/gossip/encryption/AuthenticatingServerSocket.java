@@ -60,7 +60,7 @@ final class AuthenticatingServerSocket extends ServerSocket {
                 LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
                 continue;
             }
-            if (!sockets.incoming.take(socket.getInetAddress(), socket)) {
+            if (!sockets.incoming.tryAcquire(socket.getInetAddress(), socket)) {
                 socket.closeQuietly();
                 continue;
             }

@@ -61,7 +61,7 @@ final class GossipSocket extends Socket {
         Keyring keyring = sockets.keyring();
         try {
             startSession(
-                    keyring.speaksPlain()
+                    keyring.sendsPlaintext()
                             ? new Session(buffered(), super.getOutputStream(), null)
                             : Handshake.dial(
                                     Handshake.Context.GOSSIP,
@@ -149,7 +149,7 @@ final class GossipSocket extends Socket {
         InputStream in = buffered();
         in.mark(COOKIE.length);
         if (Arrays.equals(in.readNBytes(COOKIE.length), Handshake.MAGIC)) {
-            return Handshake.answer(
+            return Handshake.accept(
                     Handshake.Context.GOSSIP, sockets.keyring(), in, super.getOutputStream());
         }
         in.reset();
@@ -195,7 +195,7 @@ final class GossipSocket extends Socket {
         sockets.encrypted.remove(this);
         InetAddress peer = getInetAddress();
         if (peer != null) {
-            sockets.incoming.leave(peer, this);
+            sockets.incoming.release(peer, this);
         }
         outgoing.queue.add(END_OF_STREAM);
         super.close();

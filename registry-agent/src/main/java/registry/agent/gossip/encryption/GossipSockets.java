@@ -94,8 +94,8 @@ public final class GossipSockets extends DefaultSocketFactory {
         try (var socket = new Socket()) {
             socket.connect(address, timeoutMillis);
             socket.setSoTimeout(timeoutMillis);
-            if (keyring.speaksPlain()) {
-                Handshake.ask(socket.getInputStream(), socket.getOutputStream());
+            if (keyring.sendsPlaintext()) {
+                Handshake.checkPlaintextAccepted(socket.getInputStream(), socket.getOutputStream());
             } else {
                 Handshake.dial(
                         Handshake.Context.GOSSIP,

@@ -85,7 +85,7 @@ public final class IdentityProbe {
             GossipSockets.schedule(timeout, () -> IOUtils.closeQuietly(socket));
             socket.connect(address, CONNECT_TIMEOUT_MILLIS);
             Session session =
-                    keyring.speaksPlain()
+                    keyring.sendsPlaintext()
                             ? new Session(
                                     socket.getInputStream(),
                                     new BufferedOutputStream(socket.getOutputStream()),

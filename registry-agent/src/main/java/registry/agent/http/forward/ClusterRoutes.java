@@ -15,11 +15,11 @@ public final class ClusterRoutes {
             ServerClient servers,
             AgentConfig config,
             Membership membership) {
-        var reads = new ForwardingHandler(servers, config);
-        new OperatorRoutes(servers, reads, membership, config.node().datacenter()).addTo(table);
-        new HealthSummaryRoutes(reads).addTo(table);
-        reads.pass(table, ServerRoutes.all());
-        new TxnRoutes(reads, config).addTo(table);
-        new SnapshotRoutes(reads, config).addTo(table);
+        var forwarder = new ForwardingHandler(servers, config);
+        new OperatorRoutes(servers, forwarder, membership, config.node().datacenter()).addTo(table);
+        new HealthSummaryRoutes(forwarder).addTo(table);
+        forwarder.addPassThroughRoutes(table, ServerRoutes.all());
+        new TxnRoutes(forwarder, config).addTo(table);
+        new SnapshotRoutes(forwarder, config).addTo(table);
     }
 }

@@ -33,10 +33,10 @@ import registry.rpc.ServerRequest;
  */
 final class ForwardingHandler {
     /** The wait time that makes a repeated blocking query return almost immediately. */
-    private static final Duration AT_ONCE = Duration.ofMillis(1);
+    private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
     /** The timeout for the final read on behalf of a client that has probably disconnected. */
-    private static final Duration LAST = Duration.ofSeconds(1);
+    private static final Duration FINAL_READ_TIMEOUT = Duration.ofSeconds(1);
 
     private static final Header FILTERED = new Header("X-Consul-Results-Filtered-By-ACLs", "true");
 
@@ -53,7 +53,7 @@ final class ForwardingHandler {
      * Adds a pass-through route for each public server endpoint that has no handler of its own on
      * the agent.
      */
-    void pass(RouteTable.Builder table, List<RpcRoute> routes) {
+    void addPassThroughRoutes(RouteTable.Builder table, List<RpcRoute> routes) {
         for (RpcRoute route : routes) {
             if (!route.isPublic() || route.has(RouteFlag.AGENT_HANDLER)) {
                 continue;
@@ -63,7 +63,7 @@ final class ForwardingHandler {
                             route.method(),
                             route.path(),
                             route.kind() == RpcRoute.Kind.QUERY
-                                    ? reader(route)
+                                    ? readHandler(route)
                                     : request -> forward(route, request));
         }
     }
@@ -74,7 +74,7 @@ final class ForwardingHandler {
             List<String> values =
                     switch (name) {
                         case RpcRoute.AGENT_PARAM -> List.of(config.node().name());
-                        case RpcRoute.CLIENT_IP_PARAM -> List.of(address(request));
+                        case RpcRoute.CLIENT_IP_PARAM -> List.of(clientAddress(request));
                         default -> name.startsWith("_") ? List.of() : request.query().all(name);
                     };
             if (!values.isEmpty()) {
@@ -93,7 +93,7 @@ final class ForwardingHandler {
     /**
      * Returns the first address in {@code X-Forwarded-For}, or else the address of the connection.
      */
-    private static String address(ApiRequest request) {
+    private static String clientAddress(ApiRequest request) {
         String forwarded = request.header("X-Forwarded-For");
         if (forwarded != null && !forwarded.isBlank()) {
             return forwarded.split(",", 2)[0].strip();
@@ -120,11 +120,11 @@ final class ForwardingHandler {
         return datacenter;
     }
 
-    private RouteHandler reader(RpcRoute route) {
+    private RouteHandler readHandler(RpcRoute route) {
         return new RouteHandler() {
             @Override
-            public ApiResponse answer(ApiRequest request) throws InterruptedException {
-                return ForwardingHandler.this.answer(read(route, request), request.client());
+            public ApiResponse handle(ApiRequest request) throws InterruptedException {
+                return ForwardingHandler.this.serveRead(read(route, request), request.client());
             }
 
             /**
@@ -132,13 +132,15 @@ final class ForwardingHandler {
              * does not wait to detect a concurrent leader change.
              */
             @Override
-            public @Nullable ApiResponse now(ApiRequest request) {
+            public @Nullable ApiResponse tryHandle(ApiRequest request) {
                 Read read = read(route, request);
-                ApiResponse reply =
+                ApiResponse response =
                         read.options().minIndex() == 0 && !read.options().maxStale().isPositive()
                                 ? serverClient.tryQuery(read.request())
                                 : null;
-                return reply == null ? null : ForwardingHandler.this.answer(read, reply, true);
+                return response == null
+                        ? null
+                        : ForwardingHandler.this.toHttpResponse(read, response, true);
             }
         };
     }
@@ -147,7 +149,7 @@ final class ForwardingHandler {
         boolean discovery = route.has(RouteFlag.DISCOVERY);
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
         String datacenter = request.query().first("dc");
-        var wanted =
+        var serverRequest =
                 new ServerRequest(
                         route,
                         request.rest(),
@@ -159,7 +161,10 @@ final class ForwardingHandler {
                         true,
                         request.clientNetwork(),
                         ByteArrays.NONE);
-        return new Read(discovery, options, wanted.in(isOurs(datacenter) ? "" : datacenter));
+        return new Read(
+                discovery,
+                options,
+                serverRequest.in(isLocalDatacenter(datacenter) ? "" : datacenter));
     }
 
     /** A parsed read request. */
@@ -171,25 +176,25 @@ final class ForwardingHandler {
     }
 
     ServerClient in(String datacenter) {
-        return isOurs(datacenter) ? serverClient : serverClient.in(datacenter);
+        return isLocalDatacenter(datacenter) ? serverClient : serverClient.in(datacenter);
     }
 
-    private ApiResponse answer(Read read, @Nullable InetAddress client)
+    private ApiResponse serveRead(Read read, @Nullable InetAddress client)
             throws InterruptedException {
         Duration maxStale = read.options().maxStale();
-        boolean mayBeKept = mayBeKept(read);
-        ApiResponse known = mayBeKept ? agentCache.find(read.request()) : null;
-        if (known != null && !isTooOld(known, maxStale)) {
-            return answer(read, known, true);
+        boolean cacheable = usesCache(read);
+        ApiResponse cached = cacheable ? agentCache.find(read.request()) : null;
+        if (cached != null && !isTooOld(cached, maxStale)) {
+            return toHttpResponse(read, cached, true);
         }
         // A blocking query has already spent its wait time on the cached entry.
         ServerRequest request =
-                known == null ? read.request() : read.request().waiting(0, Duration.ZERO);
-        ApiResponse reply = read(request, maxStale);
-        if (mayBeKept) {
-            agentCache.put(client, serverClient, read.request(), reply);
+                cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
+        ApiResponse response = read(request, maxStale);
+        if (cacheable) {
+            agentCache.put(client, serverClient, read.request(), response);
         }
-        return answer(read, reply, !mayBeKept);
+        return toHttpResponse(read, response, !cacheable);
     }
 
     /**
@@ -198,72 +203,77 @@ final class ForwardingHandler {
      * @param isCacheHit whether the response came from the agent cache or from the local server's
      *     state
      */
-    private ApiResponse answer(Read read, ApiResponse reply, boolean isKept) {
-        List<Header> lines = linesOf(read, reply);
+    private ApiResponse toHttpResponse(Read read, ApiResponse response, boolean isCacheHit) {
+        List<Header> headers = queryHeaders(read, response);
         if (read.options().cached()) {
-            lines.add(new Header("X-Cache", isKept ? "HIT" : "MISS"));
-            if (isKept) {
+            headers.add(new Header("X-Cache", isCacheHit ? "HIT" : "MISS"));
+            if (isCacheHit) {
                 // As in Consul, Age is 0 while the entry is being refreshed in the background.
-                boolean isRefreshed = mayBeKept(read) && reply.known().leader();
-                long ageSeconds = isRefreshed ? 0 : reply.lastContactMillis() / 1_000;
-                lines.add(new Header("Age", Long.toString(ageSeconds)));
+                boolean isRefreshed = usesCache(read) && response.queryMeta().leader();
+                long ageSeconds = isRefreshed ? 0 : response.lastContactMillis() / 1_000;
+                headers.add(new Header("Age", Long.toString(ageSeconds)));
             }
         }
-        return (reply.found() ? reply : ApiResponse.empty(404)).withAll(lines);
+        return (response.found() ? response : ApiResponse.empty(404)).withAll(headers);
     }
 
     /**
      * Returns whether the read uses the agent cache. A server does not cache its own datacenter's
      * data, which it already has in memory.
      */
-    private boolean mayBeKept(Read read) {
-        boolean isFar = !read.request().datacenter().isEmpty();
+    private boolean usesCache(Read read) {
+        boolean isRemote = !read.request().datacenter().isEmpty();
         return read.options().cached()
-                ? isFar || !config.node().server()
-                : isFar && read.options().consistency() == Consistency.STALE;
+                ? isRemote || !config.node().server()
+                : isRemote && read.options().consistency() == Consistency.STALE;
     }
 
-    private static boolean isTooOld(ApiResponse reply, Duration maxStale) {
-        return maxStale.isPositive() && reply.lastContactMillis() > maxStale.toMillis();
+    private static boolean isTooOld(ApiResponse response, Duration maxStale) {
+        return maxStale.isPositive() && response.lastContactMillis() > maxStale.toMillis();
     }
 
     private ApiResponse read(ServerRequest request, Duration maxStale) throws InterruptedException {
-        ApiResponse reply;
+        ApiResponse response;
         try {
-            reply = serverClient.call(request);
+            response = serverClient.call(request);
         } catch (InterruptedException e) {
             // The client may have only half-closed its connection, so fetch the current state and
             // respond anyway.
-            reply = serverClient.call(request.waiting(request.minIndex(), AT_ONCE), LAST);
+            response =
+                    serverClient.call(
+                            request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
             Thread.currentThread().interrupt();
         }
-        return request.consistency() == Consistency.STALE && isTooOld(reply, maxStale)
+        return request.consistency() == Consistency.STALE && isTooOld(response, maxStale)
                 ? serverClient.call(request.with(Consistency.DEFAULT).waiting(0, Duration.ZERO))
-                : reply;
+                : response;
     }
 
     /** Returns a mutable list of the headers that all read responses have. */
-    static List<Header> linesOf(ApiResponse reply) {
-        var lines = new ArrayList<Header>(6);
-        lines.add(new Header("X-Consul-Index", Long.toString(Math.max(1, reply.index()))));
-        lines.add(new Header("X-Consul-Knownleader", Boolean.toString(reply.known().leader())));
-        lines.add(new Header("X-Consul-Lastcontact", Long.toString(reply.lastContactMillis())));
-        return lines;
+    static List<Header> queryHeaders(ApiResponse response) {
+        var headers = new ArrayList<Header>(6);
+        headers.add(new Header("X-Consul-Index", Long.toString(Math.max(1, response.index()))));
+        headers.add(
+                new Header(
+                        "X-Consul-Knownleader", Boolean.toString(response.queryMeta().leader())));
+        headers.add(
+                new Header("X-Consul-Lastcontact", Long.toString(response.lastContactMillis())));
+        return headers;
     }
 
-    private static List<Header> linesOf(Read read, ApiResponse reply) {
-        List<Header> lines = linesOf(reply);
+    private static List<Header> queryHeaders(Read read, ApiResponse response) {
+        List<Header> headers = queryHeaders(response);
         if (read.discovery()) {
-            lines.add(new Header("X-Consul-Effective-Consistency", read.options().effective()));
+            headers.add(new Header("X-Consul-Effective-Consistency", read.options().effective()));
         }
-        if (reply.known().filtered() && !read.request().token().isEmpty()) {
-            lines.add(FILTERED);
+        if (response.queryMeta().filtered() && !read.request().token().isEmpty()) {
+            headers.add(FILTERED);
         }
-        return lines;
+        return headers;
     }
 
     /** Returns whether the name is empty or that of the local datacenter. */
-    private boolean isOurs(String datacenter) {
+    private boolean isLocalDatacenter(String datacenter) {
         return datacenter.isEmpty() || datacenter.equals(config.node().datacenter());
     }
 }

@@ -17,9 +17,9 @@ import registry.rpc.ServerRequest;
 import registry.server.health.summary.HealthSummaryEndpoint;
 
 /** The {@code /v1/health/summary} endpoint, which reports the overall health of the cluster. */
-record HealthSummaryRoutes(ForwardingHandler reads) {
+record HealthSummaryRoutes(ForwardingHandler forwarder) {
     /** The timeout for each attempt: first to the leader, then to any server. */
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
+    private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(1);
 
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.SERVERS, RouteFlag.NAMESPACED)
@@ -31,15 +31,15 @@ record HealthSummaryRoutes(ForwardingHandler reads) {
      * which any server reports its own view and why there is no leader.
      */
     private ApiResponse summary(ApiRequest request) throws InterruptedException {
-        var wanted =
+        var query =
                 ServerRequest.of(HealthSummaryEndpoint.SUMMARY, "", request.query().only("service"))
                         .withToken(request.token())
                         .withClient(request.clientNetwork());
-        ServerClient servers = reads.servers(request);
+        ServerClient servers = forwarder.servers(request);
 
-        for (Consistency each : List.of(Consistency.DEFAULT, Consistency.STALE)) {
+        for (Consistency consistency : List.of(Consistency.DEFAULT, Consistency.STALE)) {
             try {
-                byte[] json = servers.call(wanted.with(each), PATIENCE).body();
+                byte[] json = servers.call(query.with(consistency), ATTEMPT_TIMEOUT).body();
                 return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
             } catch (ApiException e) {
                 if (e.kind() != ApiException.Kind.NO_LEADER

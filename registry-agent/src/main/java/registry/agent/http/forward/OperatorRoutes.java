@@ -30,7 +30,7 @@ import registry.server.operator.StatusEndpoint;
  */
 record OperatorRoutes(
         ServerClient serverClient,
-        ForwardingHandler reads,
+        ForwardingHandler forwarder,
         Membership membership,
         String datacenter) {
     private static final String PROTOCOL = "3";
@@ -42,7 +42,7 @@ record OperatorRoutes(
                         OperatorEndpoint.RAFT_CONFIGURATION.method(),
                         OperatorEndpoint.RAFT_CONFIGURATION.path(),
                         this::raftConfiguration);
-        RouteTable.Builder open = table.with(RequiredPermission.NOTHING);
+        RouteTable.Builder open = table.with(RequiredPermission.NONE);
         open.add("GET", "/v1/catalog/datacenters", r -> ApiResponse.json(r, datacenters()));
         open.add("GET", "/v1/coordinate/datacenters", this::datacenterCoordinates);
         open.add("GET", "/v1/status/leader", status(ServerClient::leader, StatusEndpoint.LEADER));
@@ -77,23 +77,23 @@ record OperatorRoutes(
      * @param localView returns this agent's view of the local datacenter
      * @param route the RPC to use for a remote datacenter
      */
-    private RouteHandler status(Function<ServerClient, Object> known, RpcRoute route) {
+    private RouteHandler status(Function<ServerClient, Object> localView, RpcRoute route) {
         return request -> {
-            ServerClient servers = reads.servers(request);
+            ServerClient servers = forwarder.servers(request);
             return servers == serverClient
-                    ? ApiResponse.json(request, known.apply(servers))
+                    ? ApiResponse.json(request, localView.apply(servers))
                     : ApiResponse.json(servers.call(ServerRequest.of(route)).body());
         };
     }
 
     private ApiResponse raftConfiguration(ApiRequest request) throws InterruptedException {
-        return request.query().has("stale") && reads.servers(request) == serverClient
-                ? ApiResponse.json(request, asSeenHere())
-                : reads.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
+        return request.query().has("stale") && forwarder.servers(request) == serverClient
+                ? ApiResponse.json(request, localRaftConfiguration())
+                : forwarder.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
     }
 
     /** Returns the Raft voters known to this agent, which works even without a leader. */
-    private RaftConfiguration asSeenHere() {
+    private RaftConfiguration localRaftConfiguration() {
         String leader = serverClient.leader();
         var rows = new ArrayList<RaftServer>();
         for (String address : serverClient.peers()) {

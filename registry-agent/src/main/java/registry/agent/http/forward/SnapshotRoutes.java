@@ -39,9 +39,9 @@ final class SnapshotRoutes {
     /**
      * The size limit for an uploaded archive, which every server holds in memory during a restore.
      */
-    private static final long MAX_ARCHIVE = 512L << 20;
+    private static final long MAX_ARCHIVE_BYTES = 512L << 20;
 
-    private final ForwardingHandler reads;
+    private final ForwardingHandler forwarder;
     private final String datacenter;
 
     /** The directory for uploaded archives, or null to use the system's temporary directory. */
@@ -49,10 +49,10 @@ final class SnapshotRoutes {
 
     /** Whether temporary files from a previous process have been deleted. */
     @GuardedBy("this")
-    private boolean swept;
+    private boolean staleFilesDeleted;
 
-    SnapshotRoutes(ForwardingHandler reads, AgentConfig config) {
-        this.reads = reads;
+    SnapshotRoutes(ForwardingHandler forwarder, AgentConfig config) {
+        this.forwarder = forwarder;
         this.datacenter = config.node().datacenter();
         this.dataDir = config.node().dataDir();
     }
@@ -69,21 +69,21 @@ final class SnapshotRoutes {
                 ServerRequest.of(SnapshotEndpoint.SAVE)
                         .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
                         .streamed(true);
-        ApiResponse reply = reads.servers(request).call(save);
-        return reply.withAll(ForwardingHandler.linesOf(reply));
+        ApiResponse response = forwarder.servers(request).call(save);
+        return response.withAll(ForwardingHandler.queryHeaders(response));
     }
 
     private ApiResponse restore(ApiRequest request) throws IOException {
-        var restore = new RestoreUploader(reads.servers(request));
+        var restore = new RestoreUploader(forwarder.servers(request));
         // This call also checks the token, so that an unauthorized client is denied before it
         // uploads the archive.
         restore.drop();
-        Path file = DiskIo.call(this::begin);
+        Path file = DiskIo.call(this::createUploadFile);
         String report;
         try {
             InputStream upload = request.upload();
             DiskIo.run(() -> receive(upload, file));
-            report = DiskIo.call(() -> translate(file));
+            report = DiskIo.call(() -> convertConsulSnapshot(file));
             if (report.isEmpty()) {
                 DiskIo.run(() -> verify(file));
             }
@@ -100,21 +100,21 @@ final class SnapshotRoutes {
      * Converts a Consul snapshot in place and returns the import report. Returns an empty string
      * for any other archive.
      */
-    private String translate(Path file) {
+    private String convertConsulSnapshot(Path file) {
         Path translated = Path.of(file + ".translated");
         try {
             if (!ConsulState.isAt(file)) {
                 return "";
             }
             ConsulState.Imported imported = ConsulState.open(file).convert(datacenter);
-            try (var to = new BufferedOutputStream(PrivateFiles.create(translated))) {
-                imported.writeTo(to);
+            try (var out = new BufferedOutputStream(PrivateFiles.create(translated))) {
+                imported.writeTo(out);
             }
             Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
             LOG.info("converted Consul snapshot: {}", imported.report().text());
             return imported.report().text();
         } catch (IOException e) {
-            throw ApiException.refused(DurableFiles.explain(e));
+            throw ApiException.rejected(DurableFiles.explain(e));
         } finally {
             deleteQuietly(translated);
         }
@@ -134,18 +134,18 @@ final class SnapshotRoutes {
      * Creates a temporary file for an upload. The first call deletes files left by a previous
      * process.
      */
-    private synchronized Path begin() throws IOException {
+    private synchronized Path createUploadFile() throws IOException {
         if (dataDir == null) {
             return Files.createTempFile("registry-restore-", ".snap");
         }
-        if (!swept) {
-            try (DirectoryStream<Path> left =
+        if (!staleFilesDeleted) {
+            try (DirectoryStream<Path> staleFiles =
                     Files.newDirectoryStream(dataDir, "restore-*.snap*")) {
-                for (Path file : left) {
+                for (Path file : staleFiles) {
                     Files.deleteIfExists(file);
                 }
             }
-            swept = true;
+            staleFilesDeleted = true;
         }
         return Files.createTempFile(dataDir, "restore-", ".snap");
     }
@@ -153,14 +153,14 @@ final class SnapshotRoutes {
     private static void receive(InputStream body, Path file) throws IOException {
         var bytes = new byte[64 << 10];
         long total = 0;
-        try (var to = new BufferedOutputStream(Files.newOutputStream(file))) {
+        try (var out = new BufferedOutputStream(Files.newOutputStream(file))) {
             for (int read = body.read(bytes); read >= 0; read = body.read(bytes)) {
-                to.write(bytes, 0, read);
+                out.write(bytes, 0, read);
                 total += read;
-                if (total > MAX_ARCHIVE) {
+                if (total > MAX_ARCHIVE_BYTES) {
                     throw new ApiException(
                             ApiException.Kind.TOO_LARGE,
-                            "Snapshot too large, max size: " + MAX_ARCHIVE + " bytes");
+                            "Snapshot too large, max size: " + MAX_ARCHIVE_BYTES + " bytes");
                 }
             }
         }
@@ -170,7 +170,7 @@ final class SnapshotRoutes {
         try (InputStream in = Files.newInputStream(file)) {
             SnapshotArchive.inspect(in);
         } catch (IOException e) {
-            throw ApiException.refused(DurableFiles.explain(e));
+            throw ApiException.rejected(DurableFiles.explain(e));
         }
     }
 }

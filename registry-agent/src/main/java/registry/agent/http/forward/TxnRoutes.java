@@ -22,7 +22,7 @@ import registry.server.txn.TxnEndpoint;
  * The {@code /v1/txn} endpoint, which applies several operations atomically. Compatible with Consul
  * 1.9.8.
  */
-record TxnRoutes(ForwardingHandler reads, AgentConfig config) {
+record TxnRoutes(ForwardingHandler forwarder, AgentConfig config) {
 
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.SERVERS, RouteFlag.NAMESPACED, RouteFlag.TXN_BODY)
@@ -36,14 +36,14 @@ record TxnRoutes(ForwardingHandler reads, AgentConfig config) {
         RpcRoute route = txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ;
         Map<String, List<String>> params =
                 request.pretty() ? Map.of(ServerRequest.PRETTY_PARAM, List.of("")) : Map.of();
-        var wanted =
+        var serverRequest =
                 ServerRequest.of(route, "", params)
                         .withBody(Json.write(txn))
                         .with(options.consistency())
                         .withToken(request.token())
                         .withClient(request.clientNetwork())
                         .streamed(true);
-        return reads.servers(request).call(wanted);
+        return forwarder.servers(request).call(serverRequest);
     }
 
     private List<Txn.Op> ops(ApiRequest request) {

@@ -28,7 +28,7 @@ final class HttpsCertificates {
     HttpsCertificates(Https config) throws IOException {
         loaded = config.files().load(TlsFiles.Trust.CA);
         // Only warn, because an expired certificate must not prevent the agent from restarting.
-        loaded.fault(Instant.now())
+        loaded.validityError(Instant.now())
                 .ifPresent(problem ->
                         LOG.warn(
                                 "HTTPS certificate is not valid, so clients will reject it: {}; {}",
@@ -63,7 +63,7 @@ final class HttpsCertificates {
      */
     void reload(Https config) {
         try {
-            TlsFiles.Loaded next = loaded.renewed(config.files(), TlsFiles.Trust.CA);
+            TlsFiles.Loaded next = loaded.reload(config.files(), TlsFiles.Trust.CA);
             factory.reload(contextFactory -> contextFactory.setSslContext(next.context()));
             loaded = next;
         } catch (Exception e) {

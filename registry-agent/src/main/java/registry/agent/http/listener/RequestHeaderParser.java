@@ -39,7 +39,7 @@ final class RequestHeaderParser extends HttpParser {
             return ready;
         }
         int next = 2 * getHeaderLength();
-        ClientQuota.Permit larger = ClientQuota.HTTP_HEADS.tryTake(client, next);
+        ClientQuota.Permit larger = ClientQuota.HTTP_HEADERS.tryAcquire(client, next);
         if (larger != null) {
             release();
             permit = larger;

@@ -21,43 +21,44 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     private static final Set<String> STATUSES =
             Set.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
 
-    private static final ApiResponse DONE = ApiResponse.empty(200);
+    private static final ApiResponse OK = ApiResponse.empty(200);
 
     void addTo(RouteTable.Builder table) {
-        RouteTable.Builder own = table.with(RequiredPermission.HANDLER);
-        own.add("PUT", "/v1/agent/check/run/", this::run);
-        RouteTable.Builder all = table.with(RequiredPermission.HANDLER, RouteFlag.NAMESPACED);
-        all.add("GET", "/v1/agent/checks", this::checks);
-        all.add("PUT", "/v1/agent/check/register", this::register);
-        all.add("PUT", "/v1/agent/check/deregister/", this::deregister);
-        addReport(all, "/v1/agent/check/pass/", HealthCheck.PASSING);
-        addReport(all, "/v1/agent/check/warn/", HealthCheck.WARNING);
-        addReport(all, "/v1/agent/check/fail/", HealthCheck.CRITICAL);
-        all.add("PUT", "/v1/agent/check/update/", this::update, RouteFlag.FREQUENT);
+        RouteTable.Builder routes = table.with(RequiredPermission.HANDLER);
+        routes.add("PUT", "/v1/agent/check/run/", this::run);
+        RouteTable.Builder namespaced =
+                table.with(RequiredPermission.HANDLER, RouteFlag.NAMESPACED);
+        namespaced.add("GET", "/v1/agent/checks", this::checks);
+        namespaced.add("PUT", "/v1/agent/check/register", this::register);
+        namespaced.add("PUT", "/v1/agent/check/deregister/", this::deregister);
+        addTtlRoute(namespaced, "/v1/agent/check/pass/", HealthCheck.PASSING);
+        addTtlRoute(namespaced, "/v1/agent/check/warn/", HealthCheck.WARNING);
+        addTtlRoute(namespaced, "/v1/agent/check/fail/", HealthCheck.CRITICAL);
+        namespaced.add("PUT", "/v1/agent/check/update/", this::update, RouteFlag.FREQUENT);
         table.with(RequiredPermission.write(Resource.NODE))
                 .add("PUT", "/v1/agent/maintenance", this::maintenance);
     }
 
-    private void addReport(RouteTable.Builder table, String path, String status) {
+    private void addTtlRoute(RouteTable.Builder table, String path, String status) {
         table.add(
                 "PUT",
                 path,
                 request -> {
-                    permissions.writeCheck(request, request.rest());
+                    permissions.requireCheckWrite(request, request.rest());
                     local.updateTtl(request.rest(), status, request.query().first("note"));
-                    return DONE;
+                    return OK;
                 },
                 RouteFlag.FREQUENT);
     }
 
     private ApiResponse checks(ApiRequest request) {
-        Authorizer caller = request.rights();
+        Authorizer caller = request.authorizer();
         return ApiResponse.json(
                 request,
                 AgentServiceRoutes.filtered(
                         request,
                         local.checks(),
-                        check -> permissions.sees(caller, check),
+                        check -> permissions.canRead(caller, check),
                         HealthCheck.class));
     }
 
@@ -65,11 +66,11 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
         CheckDefinition check =
                 RequestBodyDecoder.read(request.body(), AgentCheckRoutes::definition);
         DefinitionValidator.registeredCheckFault(check)
-                .ifPresent(fault -> {
-                    throw ApiException.badRequest(fault);
+                .ifPresent(error -> {
+                    throw ApiException.badRequest(error);
                 });
-        permissions.writeCheckOf(request, check.serviceId());
-        permissions.writeCheck(request, check.id().isEmpty() ? check.name() : check.id());
+        permissions.requireCheckOwnerWrite(request, check.serviceId());
+        permissions.requireCheckWrite(request, check.id().isEmpty() ? check.name() : check.id());
         local.addCheck(check.withAliasToken(request.sentToken()));
         return ApiResponse.empty(200);
     }
@@ -83,19 +84,19 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
 
     private ApiResponse deregister(ApiRequest request) {
         if (request.rest().isEmpty()) {
-            throw ApiException.refused("CheckID missing");
+            throw ApiException.rejected("CheckID missing");
         }
-        permissions.writeCheck(request, request.rest());
+        permissions.requireCheckWrite(request, request.rest());
         if (!local.removeCheck(request.rest())) {
-            throw unknown(request.rest());
+            throw unknownCheck(request.rest());
         }
         return ApiResponse.empty(200);
     }
 
     private ApiResponse run(ApiRequest request) {
-        permissions.writeCheck(request, request.rest());
+        permissions.requireCheckWrite(request, request.rest());
         if (!local.hasCheck(request.rest())) {
-            throw unknown(request.rest());
+            throw unknownCheck(request.rest());
         }
         if (!local.runCheck(request.rest())) {
             throw ApiException.badRequest(
@@ -103,7 +104,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                             + request.rest()
                             + "\" cannot be run on demand because it has no interval");
         }
-        return DONE;
+        return OK;
     }
 
     /** The body of {@code PUT /v1/agent/check/update/ID}. */
@@ -114,19 +115,19 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
         if (!STATUSES.contains(result.status())) {
             throw ApiException.badRequest("Invalid check status: '" + result.status() + "'");
         }
-        permissions.writeCheck(request, request.rest());
+        permissions.requireCheckWrite(request, request.rest());
         local.updateTtl(request.rest(), result.status(), result.output());
         return ApiResponse.empty(200);
     }
 
-    private static ApiException unknown(String id) {
+    private static ApiException unknownCheck(String id) {
         return ApiException.notFound(
                 "Unknown check ID \"%s\". Ensure that the check ID is passed, not the check name."
                         .formatted(id));
     }
 
     private ApiResponse maintenance(ApiRequest request) {
-        boolean enable = AgentRoutes.enable(request);
+        boolean enable = AgentRoutes.parseEnable(request);
         new MaintenanceMode(local).setForNode(enable, request.query().first("reason"));
         return ApiResponse.empty(200);
     }

@@ -30,23 +30,22 @@ import registry.rpc.filter.Filter;
  */
 record AgentRoutes(AgentConfig config, Membership membership, AgentControl control) {
     void addTo(RouteTable.Builder table) {
-        table.with(RequiredPermission.NOTHING)
-                .add("GET", "/v1/agent/version", AgentRoutes::version);
+        table.with(RequiredPermission.NONE).add("GET", "/v1/agent/version", AgentRoutes::version);
         table.with(RequiredPermission.HANDLER).add("GET", "/v1/agent/members", this::members);
         table.with(RequiredPermission.read(Resource.AGENT))
                 .add("GET", "/v1/agent/self", request -> ApiResponse.json(request, self()));
         table.with(RequiredPermission.write(Resource.OPERATOR))
                 .add("PUT", "/v1/agent/force-leave/", this::forceLeave);
-        RouteTable.Builder changes = table.with(RequiredPermission.write(Resource.AGENT));
-        changes.add("PUT", "/v1/agent/join/", this::join);
-        changes.add(
+        RouteTable.Builder writeRoutes = table.with(RequiredPermission.write(Resource.AGENT));
+        writeRoutes.add("PUT", "/v1/agent/join/", this::join);
+        writeRoutes.add(
                 "PUT",
                 "/v1/agent/leave",
                 request -> {
                     control.leave();
                     return ApiResponse.empty(200);
                 });
-        changes.add(
+        writeRoutes.add(
                 "PUT",
                 "/v1/agent/reload",
                 request -> {
@@ -134,7 +133,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
 
     private static List<String> urls(List<String> addresses, int port, String... networks) {
         return Stream.of(networks)
-                .flatMap(network -> addresses.stream().map(each -> url(network, each, port)))
+                .flatMap(network -> addresses.stream().map(address -> url(network, address, port)))
                 .toList();
     }
 
@@ -161,13 +160,13 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
             throw ApiException.badRequest("Cannot provide a segment with wan=true");
         }
         if (!segment.isEmpty() && !segment.equals("_all")) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Network segments are not supported in this version of Consul");
         }
         if (wan && !config.node().server()) {
             return ApiResponse.json(request, null);
         }
-        Authorizer caller = request.rights();
+        Authorizer caller = request.authorizer();
         List<Member> members =
                 Stream.concat(
                                 membership.members().stream(),
@@ -176,14 +175,14 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                                 caller.allows(Permission.read(Resource.NODE, member.name())))
                         .toList();
         Predicate<Member> filter = Filter.of(request.query().first("filter"), Member.class);
-        List<Member> asked =
+        List<Member> poolMembers =
                 wan
                         ? members.stream()
                                 .filter(member -> "consul".equals(member.tags().get("role")))
                                 .map(this::wanMember)
                                 .toList()
                         : members;
-        return ApiResponse.json(request, asked.stream().filter(filter).toList());
+        return ApiResponse.json(request, poolMembers.stream().filter(filter).toList());
     }
 
     /**
@@ -204,7 +203,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
     private ApiResponse join(ApiRequest request) {
         String address = request.name("address to join");
         if (!request.query().first("wan").isEmpty()) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     config.node().server()
                             ? "WAN join is not supported at runtime; list the servers of other "
                                     + "datacenters in retry_join_wan"
@@ -220,7 +219,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
     }
 
     /** Parses the required {@code enable} parameter of the maintenance endpoints. */
-    static boolean enable(ApiRequest request) {
+    static boolean parseEnable(ApiRequest request) {
         if (!request.query().has("enable")) {
             throw ApiException.badRequest("Missing value for enable");
         }

@@ -43,7 +43,7 @@ import registry.rpc.filter.Filter;
  * 1.9.8.
  */
 record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions permissions) {
-    private static final Duration USUAL_HOLD = Duration.ofMinutes(10);
+    private static final Duration DEFAULT_WAIT_TIME = Duration.ofMinutes(10);
     private static final String MAINTENANCE = "maintenance";
 
     /** The health states, from best to worst. */
@@ -66,7 +66,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     }
 
     private ApiResponse services(ApiRequest request) {
-        Authorizer caller = request.rights();
+        Authorizer caller = request.authorizer();
         return ApiResponse.json(
                 request,
                 filtered(
@@ -83,13 +83,13 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     static <T> SortedMap<String, T> filtered(
             ApiRequest request, Map<String, T> all, Predicate<T> visible, Class<T> type) {
         Predicate<T> filter = Filter.of(request.query().first("filter"), type);
-        SortedMap<String, T> taken = new TreeMap<>();
-        all.forEach((id, one) -> {
-            if (visible.test(one) && filter.test(one)) {
-                taken.put(id, one);
+        SortedMap<String, T> matching = new TreeMap<>();
+        all.forEach((id, value) -> {
+            if (visible.test(value) && filter.test(value)) {
+                matching.put(id, value);
             }
         });
-        return taken;
+        return matching;
     }
 
     /**
@@ -97,13 +97,14 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
      */
     private ApiResponse service(ApiRequest request) {
         String id = request.rest();
-        String known = request.query().first("hash");
-        Duration wish = ReadOptions.waitOf(request.query().first("wait"));
-        if (!known.isEmpty()) {
+        String clientHash = request.query().first("hash");
+        Duration requestedWait = ReadOptions.parseWait(request.query().first("wait"));
+        if (!clientHash.isEmpty()) {
             LocalStateWatcher.await(
                     local::watchServices,
-                    () -> !known.equals(hashOf(id)),
-                    ReadOptions.hold(wish, USUAL_HOLD, config.queries().maxTime()));
+                    () -> !clientHash.equals(hashOf(id)),
+                    ReadOptions.waitTimeWithJitter(
+                            requestedWait, DEFAULT_WAIT_TIME, config.queries().maxTime()));
         }
         return describe(request, id);
     }
@@ -113,7 +114,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         if (found.isEmpty()) {
             return ApiResponse.text(404, "unknown service ID: " + id);
         }
-        permissions.readService(request, found.get().service(), id);
+        permissions.requireServiceRead(request, found.get().service(), id);
         return ApiResponse.json(request, found.get()).with("X-Consul-Contenthash", hashOf(id));
     }
 
@@ -122,30 +123,32 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     }
 
     private ApiResponse register(ApiRequest request) {
-        ServiceDefinition given =
+        ServiceDefinition submitted =
                 RequestBodyDecoder.read(request.body(), AgentServiceRoutes::definition);
         // Store the token, so that anti-entropy uses the caller's permissions, even after a
         // restart.
-        String token = given.token().isEmpty() ? request.sentToken() : given.token();
+        String token = submitted.token().isEmpty() ? request.sentToken() : submitted.token();
         List<CheckDefinition> checks =
-                given.checks().stream().map(check -> check.withAliasToken(token)).toList();
-        ServiceDefinition service = given.with(token, checks, given.weights());
+                submitted.checks().stream().map(check -> check.withAliasToken(token)).toList();
+        ServiceDefinition service = submitted.with(token, checks, submitted.weights());
         DefinitionValidator.serviceFault(service)
-                .ifPresent(fault -> {
-                    throw ApiException.badRequest(fault);
+                .ifPresent(error -> {
+                    throw ApiException.badRequest(error);
                 });
         DefinitionValidator.taggedAddressFault(service.taggedAddresses())
-                .ifPresent(fault -> {
-                    throw ApiException.refused(fault);
+                .ifPresent(error -> {
+                    throw ApiException.rejected(error);
                 });
-        request.rights().require(Permission.write(Resource.SERVICE, service.name()));
+        request.authorizer().require(Permission.write(Resource.SERVICE, service.name()));
         for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
-            request.rights().require(Permission.write(Resource.SERVICE, destination));
+            request.authorizer().require(Permission.write(Resource.SERVICE, destination));
         }
-        permissions.writeService(request, service.id().isEmpty() ? service.name() : service.id());
+        permissions.requireServiceWrite(
+                request, service.id().isEmpty() ? service.name() : service.id());
         boolean replace = request.query().has("replace-existing-checks");
-        String word = request.query().first("replace-existing-checks");
-        local.addService(service, replace && (word.isEmpty() || word.equals("true")));
+        String replaceValue = request.query().first("replace-existing-checks");
+        local.addService(
+                service, replace && (replaceValue.isEmpty() || replaceValue.equals("true")));
         return ApiResponse.empty(200);
     }
 
@@ -165,9 +168,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
 
     private ApiResponse deregister(ApiRequest request) {
         if (request.rest().isEmpty()) {
-            throw ApiException.refused("ServiceID missing");
+            throw ApiException.rejected("ServiceID missing");
         }
-        permissions.writeService(request, request.rest());
+        permissions.requireServiceWrite(request, request.rest());
         if (!local.removeService(request.rest())) {
             throw ApiException.notFound(
                     "Unknown service ID \"%s\". Ensure that the service ID is passed, not the service name."
@@ -178,8 +181,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
 
     private ApiResponse maintenance(ApiRequest request) {
         request.name("service ID");
-        boolean enable = AgentRoutes.enable(request);
-        permissions.writeService(request, request.rest());
+        boolean enable = AgentRoutes.parseEnable(request);
+        permissions.requireServiceWrite(request, request.rest());
         new MaintenanceMode(local)
                 .setForService(request.rest(), enable, request.query().first("reason"));
         return ApiResponse.empty(200);
@@ -188,13 +191,13 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     private ApiResponse healthById(ApiRequest request) {
         String id = request.rest();
         if (id.isEmpty()) {
-            throw ApiException.refused("Bad request: Missing serviceID");
+            throw ApiException.rejected("Bad request: Missing serviceID");
         }
         Optional<AgentService> service = local.service(id);
         if (service.isPresent()) {
-            permissions.readService(request, service.get().service(), id);
+            permissions.requireServiceRead(request, service.get().service(), id);
             ServiceHealth health = health(service.get().withHash(null));
-            return answer(request, health.aggregatedStatus(), health);
+            return healthResponse(request, health.aggregatedStatus(), health);
         }
         String reason = "ServiceId " + id + " not found";
         Object body = wantsText(request) ? reason : new ServiceHealth("critical", null, null);
@@ -204,9 +207,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     private ApiResponse healthByName(ApiRequest request) {
         String name = request.rest();
         if (name.isEmpty()) {
-            throw ApiException.refused("Bad request: Missing service Name");
+            throw ApiException.rejected("Bad request: Missing service Name");
         }
-        permissions.readService(request, name, name);
+        permissions.requireServiceRead(request, name, name);
         var found = new ArrayList<ServiceHealth>();
         String worst = HealthCheck.PASSING;
         for (AgentService service : local.services().values()) {
@@ -217,22 +220,22 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
             }
         }
         if (!found.isEmpty()) {
-            return answer(request, worst, found);
+            return healthResponse(request, worst, found);
         }
         String reason = "ServiceName " + name + " Not Found";
-        ApiResponse answer = wantsText(request) ? text(reason) : ApiResponse.json(request, found);
-        return answer.withStatus(404).with("X-Consul-Reason", reason);
+        ApiResponse response = wantsText(request) ? text(reason) : ApiResponse.json(request, found);
+        return response.withStatus(404).with("X-Consul-Reason", reason);
     }
 
-    private static ApiResponse answer(ApiRequest request, String status, Object body) {
+    private static ApiResponse healthResponse(ApiRequest request, String status, Object body) {
         int code =
                 switch (status) {
                     case HealthCheck.PASSING -> 200;
                     case HealthCheck.WARNING -> 429;
                     default -> 503;
                 };
-        ApiResponse answer = wantsText(request) ? text(status) : ApiResponse.json(request, body);
-        return answer.withStatus(code).with("X-Consul-Reason", status);
+        ApiResponse response = wantsText(request) ? text(status) : ApiResponse.json(request, body);
+        return response.withStatus(code).with("X-Consul-Reason", status);
     }
 
     private static boolean wantsText(ApiRequest request) {
@@ -241,8 +244,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                 || accept != null && accept.startsWith("text/plain");
     }
 
-    private static ApiResponse text(String word) {
-        return ApiResponse.json(word.getBytes(StandardCharsets.UTF_8))
+    private static ApiResponse text(String body) {
+        return ApiResponse.json(body.getBytes(StandardCharsets.UTF_8))
                 .withContentType("text/plain")
                 .with("X-Content-Type-Options", "nosniff");
     }
@@ -253,18 +256,18 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         for (HealthCheck check : checks) {
             worst = worse(worst, check.isMaintenance() ? MAINTENANCE : check.status());
         }
-        return new ServiceHealth(worst, service, shown(checks));
+        return new ServiceHealth(worst, service, toClientFormat(checks));
     }
 
     /**
      * Formats checks as Consul's Go client library does, because Consul uses that format for these
      * endpoints.
      */
-    private static JsonNode shown(List<HealthCheck> checks) {
+    private static JsonNode toClientFormat(List<HealthCheck> checks) {
         List<HealthCheck> plain =
                 checks.stream()
-                        .map(each ->
-                                each.with(check -> {
+                        .map(original ->
+                                original.with(check -> {
                                     check.since = null;
                                     check.type = "";
                                     check.interval = "";
@@ -274,16 +277,16 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                                     check.modifyIndex = 0;
                                 }))
                         .toList();
-        JsonNode shown = WatchJsonDefaults.checks(Json.mapper().valueToTree(plain));
-        for (JsonNode check : shown) {
+        JsonNode json = WatchJsonDefaults.checks(Json.mapper().valueToTree(plain));
+        for (JsonNode check : json) {
             if (check.path("ServiceTags").isEmpty()) {
                 ((ObjectNode) check).putNull("ServiceTags");
             }
         }
-        return shown;
+        return json;
     }
 
-    private static String worse(String one, String other) {
-        return STATES.indexOf(other) > STATES.indexOf(one) ? other : one;
+    private static String worse(String first, String second) {
+        return STATES.indexOf(second) > STATES.indexOf(first) ? second : first;
     }
 }

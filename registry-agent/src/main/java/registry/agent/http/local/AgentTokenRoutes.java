@@ -18,7 +18,7 @@ import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.acl.AclDenials;
-import registry.rpc.acl.AclDenials.Refusal;
+import registry.rpc.acl.AclDenials.Denial;
 import registry.rpc.acl.Resource;
 import registry.server.acl.AclEndpoint;
 
@@ -33,20 +33,20 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
         table.with(RequiredPermission.SERVERS).add("GET", "/v1/acl/denials", this::denials);
     }
 
-    private byte[] ask(RpcRoute route) throws InterruptedException {
+    private byte[] query(RpcRoute route) throws InterruptedException {
         return serverClient.call(ServerRequest.of(route)).body();
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
         // This call fails if ACLs are disabled.
-        ask(AclEndpoint.GRANT);
-        AgentTokenType use = AgentTokenType.of(request.rest()).orElse(null);
-        if (use == null) {
+        query(AclEndpoint.GRANT);
+        AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
+        if (type == null) {
             return ApiResponse.text(404, "Token \"%s\" is unknown".formatted(request.rest()));
         }
         String secret = RequestBodyDecoder.read(request.body(), body -> body.text("Token"));
         try {
-            tokens.set(use, secret);
+            tokens.set(type, secret);
         } catch (IOException e) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL,
@@ -61,11 +61,12 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
      * would have been denied.
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
-        var all = new LinkedHashMap<List<String>, Refusal>();
+        var all = new LinkedHashMap<List<String>, Denial>();
         Stream.concat(
-                        Stream.of(Json.read(ask(AclEndpoint.DENIALS), Refusal[].class)),
+                        Stream.of(Json.read(query(AclEndpoint.DENIALS), Denial[].class)),
                         AclDenials.all().stream())
-                .forEach(each -> all.putIfAbsent(List.of(each.accessorId(), each.rule()), each));
+                .forEach(denial ->
+                        all.putIfAbsent(List.of(denial.accessorId(), denial.rule()), denial));
         return ApiResponse.json(request, all.values());
     }
 }

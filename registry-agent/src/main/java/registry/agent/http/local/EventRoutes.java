@@ -31,46 +31,48 @@ import registry.rpc.filter.BoundedRegex;
  */
 record EventRoutes(AgentConfig config, Membership membership, LocalState local) {
     private static final int MAX_BYTES = 512;
-    private static final Duration USUAL_HOLD = Duration.ofMinutes(10);
+    private static final Duration DEFAULT_WAIT_TIME = Duration.ofMinutes(10);
 
     /**
      * Returns whether the event's filters match this node and its services. The event is validated
      * again because any member can send one.
      */
-    static boolean isMeant(UserEvent event, String node, Collection<AgentService> services) {
+    static boolean matchesFilters(UserEvent event, String node, Collection<AgentService> services) {
         try {
             requireSize(event);
             UUID.fromString(event.id());
-            if (!finds(event.nodeFilter(), Stream.of(node))) {
+            if (!anyMatches(event.nodeFilter(), Stream.of(node))) {
                 return false;
             }
             if (event.serviceFilter().isEmpty()) {
                 return true;
             }
             Pattern name = BoundedRegex.compile(event.serviceFilter());
-            Stream<AgentService> named =
+            Stream<AgentService> matchingServices =
                     services.stream().filter(service -> name.matcher(service.service()).find());
             return event.tagFilter().isEmpty()
-                    ? named.findAny().isPresent()
-                    : finds(event.tagFilter(), named.flatMap(service -> service.tags().stream()));
+                    ? matchingServices.findAny().isPresent()
+                    : anyMatches(
+                            event.tagFilter(),
+                            matchingServices.flatMap(service -> service.tags().stream()));
         } catch (PatternSyntaxException | IllegalArgumentException | ApiException e) {
             return false; // The event is invalid or uses unsupported regular expression syntax.
         }
     }
 
-    private static boolean finds(String filter, Stream<String> texts) {
+    private static boolean anyMatches(String filter, Stream<String> values) {
         if (filter.isEmpty()) {
             return true;
         }
         Pattern regex = BoundedRegex.compile(filter);
-        return texts.anyMatch(text -> regex.matcher(text).find());
+        return values.anyMatch(text -> regex.matcher(text).find());
     }
 
     void addTo(RouteTable.Builder table) {
         membership
                 .events()
-                .setFilter(
-                        event -> isMeant(event, config.node().name(), local.services().values()));
+                .setFilter(event ->
+                        matchesFilters(event, config.node().name(), local.services().values()));
         table.with(RequiredPermission.HANDLER, RouteFlag.DATACENTER)
                 .add("PUT", "/v1/event/fire/", this::fire);
         table.with(RequiredPermission.HANDLER)
@@ -82,7 +84,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         if (name.isEmpty()) {
             throw ApiException.badRequest("Missing name");
         }
-        request.rights().require(Permission.write(Resource.EVENT, name));
+        request.authorizer().require(Permission.write(Resource.EVENT, name));
         QueryString query = request.query();
         byte[] payload = request.body().length == 0 ? null : request.body();
         var event =
@@ -90,13 +92,13 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                         UUID.randomUUID().toString(),
                         name,
                         payload,
-                        regexp("node", query.first("node")),
-                        regexp("service", query.first("service")),
-                        regexp("tag", query.first("tag")),
+                        validateRegex("node", query.first("node")),
+                        validateRegex("service", query.first("service")),
+                        validateRegex("tag", query.first("tag")),
                         1,
                         0);
         if (!event.tagFilter().isEmpty() && event.serviceFilter().isEmpty()) {
-            throw ApiException.refused("Cannot provide tag filter without service filter");
+            throw ApiException.rejected("Cannot provide tag filter without service filter");
         }
         requireSize(event);
         membership.fire(event);
@@ -111,33 +113,34 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                         + event.tagFilter().length();
         if (filters > MAX_BYTES
                 || event.name().length() + (payload == null ? 0 : payload.length) > MAX_BYTES) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "1 error occurred:\n\t* error broadcasting event to segment \"\": user event exceeds configured limit of 512 bytes before encoding\n\n");
         }
     }
 
-    private static String regexp(String what, String filter) {
+    private static String validateRegex(String filterType, String filter) {
         try {
             BoundedRegex.compile(filter);
             return filter;
         } catch (PatternSyntaxException e) {
-            throw ApiException.refused(
+            throw ApiException.rejected(
                     "Invalid %s filter: error parsing regexp: %s: `%s`"
-                            .formatted(what, e.getDescription(), e.getPattern()));
+                            .formatted(filterType, e.getDescription(), e.getPattern()));
         }
     }
 
     /** Lists events. With the {@code index} parameter, blocks until the last event changes. */
     private ApiResponse list(ApiRequest request) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
-        String known = request.query().first("index");
-        if (!known.isEmpty() && !known.equals("0")) {
-            Duration wish = ReadOptions.waitOf(request.query().first("wait"));
+        String clientIndex = request.query().first("index");
+        if (!clientIndex.isEmpty() && !clientIndex.equals("0")) {
+            Duration requestedWait = ReadOptions.parseWait(request.query().first("wait"));
             LocalStateWatcher.await(
                     membership.events()::watch,
-                    () -> !known.equals(index(matching(request))),
+                    () -> !clientIndex.equals(index(matching(request))),
                     options.maxWait().isZero()
-                            ? ReadOptions.hold(wish, USUAL_HOLD, config.queries().maxTime())
+                            ? ReadOptions.waitTimeWithJitter(
+                                    requestedWait, DEFAULT_WAIT_TIME, config.queries().maxTime())
                             : options.maxWait());
         }
         List<UserEvent> events = matching(request);
@@ -146,7 +149,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
 
     /** Returns the events that the caller may read, filtered by the {@code name} parameter. */
     private List<UserEvent> matching(ApiRequest request) {
-        Authorizer caller = request.rights();
+        Authorizer caller = request.authorizer();
         String name = request.query().first("name");
         return membership.events().all().stream()
                 .filter(event -> caller.allows(Permission.read(Resource.EVENT, event.name())))

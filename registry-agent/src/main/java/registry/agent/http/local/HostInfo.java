@@ -24,7 +24,7 @@ final class HostInfo {
     private static final Path PROC = Path.of("/proc");
 
     /** The names of Consul's memory fields, separated by spaces. */
-    private static final String MEMORY =
+    private static final String MEMORY_FIELDS =
             "total available used usedPercent free active inactive wired laundry buffers cached"
                     + " writeBack dirty writeBackTmp shared slab sreclaimable sunreclaim pageTables"
                     + " swapCached commitLimit committedAS highTotal highFree lowTotal lowFree"
@@ -32,7 +32,7 @@ final class HostInfo {
                     + " hugePagesTotal hugePagesFree hugePageSize";
 
     /** The {@code /proc/cpuinfo} key for each of Consul's string-valued CPU fields. */
-    private static final Map<String, String> TEXTS =
+    private static final Map<String, String> CPU_STRING_FIELDS =
             Map.of(
                     "vendorId", "vendor_id",
                     "family", "cpu family",
@@ -43,7 +43,7 @@ final class HostInfo {
                     "microcode", "microcode");
 
     /** The response body. */
-    record Facts(
+    record Report(
             Map<String, Object> memory,
             @JsonProperty("CPU") List<Map<String, Object>> cpu,
             Map<String, Object> host,
@@ -53,9 +53,9 @@ final class HostInfo {
 
     private HostInfo() {}
 
-    static Facts collect() throws IOException {
+    static Report collect() throws IOException {
         Instant now = Instant.now();
-        return new Facts(
+        return new Report(
                 memory(),
                 processors(),
                 host(),
@@ -67,9 +67,9 @@ final class HostInfo {
     private static Map<String, Object> memory() {
         // Strip the "Mem" prefix and underscores (MemTotal, Committed_AS), so that the keys match
         // Consul's names except for case.
-        Map<String, String> info = pairsOf(read("meminfo").replaceAll("(?m)^Mem|_", ""));
+        Map<String, String> info = parsePairs(read("meminfo").replaceAll("(?m)^Mem|_", ""));
         var memory = new LinkedHashMap<String, Object>();
-        for (String name : MEMORY.split(" ")) {
+        for (String name : MEMORY_FIELDS.split(" ")) {
             memory.put(name, bytes(info, name));
         }
         long total = bytes(info, "total");
@@ -85,25 +85,26 @@ final class HostInfo {
     private static List<Map<String, Object>> processors() {
         var all = new ArrayList<Map<String, Object>>();
         for (String block : read("cpuinfo").split("\n\n", -1)) {
-            Map<String, String> info = pairsOf(block);
+            Map<String, String> info = parsePairs(block);
             if (!info.containsKey("processor")) {
                 continue;
             }
-            var one = new LinkedHashMap<String, Object>();
-            TEXTS.forEach((name, kernels) -> one.put(name, info.getOrDefault(kernels, "")));
-            one.put("cpu", number(info.get("processor")));
-            one.put("stepping", number(info.get("stepping")));
-            one.put("cores", 1);
-            one.put("mhz", decimal(info.get("cpu MHz")));
-            one.put("cacheSize", number(info.get("cache size")));
-            one.put("flags", List.of(info.getOrDefault("flags", "").split(" ")));
-            all.add(one);
+            var cpu = new LinkedHashMap<String, Object>();
+            CPU_STRING_FIELDS.forEach(
+                    (name, kernelKey) -> cpu.put(name, info.getOrDefault(kernelKey, "")));
+            cpu.put("cpu", number(info.get("processor")));
+            cpu.put("stepping", number(info.get("stepping")));
+            cpu.put("cores", 1);
+            cpu.put("mhz", decimal(info.get("cpu MHz")));
+            cpu.put("cacheSize", number(info.get("cache size")));
+            cpu.put("flags", List.of(info.getOrDefault("flags", "").split(" ")));
+            all.add(cpu);
         }
         return all;
     }
 
     private static Map<String, Object> host() throws IOException {
-        Map<String, String> release = pairsOf(read("/etc/os-release").replace('=', ':'));
+        Map<String, String> release = parsePairs(read("/etc/os-release").replace('=', ':'));
         String distribution = unquoted(release.getOrDefault("ID", ""));
         long uptime = (long) decimal(read("uptime").split(" ", 2)[0]);
         var host = new LinkedHashMap<String, Object>();
@@ -199,7 +200,7 @@ final class HostInfo {
     }
 
     /** Parses {@code key: value} lines into a case-insensitive map. */
-    private static Map<String, String> pairsOf(String text) {
+    private static Map<String, String> parsePairs(String text) {
         var pairs = new TreeMap<String, String>(String.CASE_INSENSITIVE_ORDER);
         for (String line : text.split("\n", -1)) {
             int colon = line.indexOf(':');

@@ -46,7 +46,7 @@ record KeyringRoutes(Membership membership, String datacenter) {
     private ApiResponse list(ApiRequest request) {
         checkRelayFactor(request);
         KeyringReport report = run(KeyringOp.LIST, "", isLocalOnly(request));
-        int servers = Math.min(servers(), report.nodes());
+        int servers = Math.min(countServers(), report.nodes());
         return ApiResponse.json(
                 request, List.of(pool(true, servers, report), pool(false, report.nodes(), report)));
     }
@@ -56,8 +56,8 @@ record KeyringRoutes(Membership membership, String datacenter) {
                 wan,
                 datacenter,
                 "",
-                atMost(nodes, report.keys()),
-                atMost(nodes, report.primaryKeys()),
+                capCounts(nodes, report.keys()),
+                capCounts(nodes, report.primaryKeys()),
                 nodes);
     }
 
@@ -99,12 +99,12 @@ record KeyringRoutes(Membership membership, String datacenter) {
         if (report.errors().isEmpty()) {
             return report;
         }
-        throw ApiException.refused(
+        throw ApiException.rejected(
                 "%d of %d nodes reported failure: %s"
                         .formatted(report.errors().size(), report.nodes(), report.errors()));
     }
 
-    private int servers() {
+    private int countServers() {
         return (int)
                 membership.members().stream()
                         .filter(member -> member.status() == Member.ALIVE)
@@ -112,9 +112,10 @@ record KeyringRoutes(Membership membership, String datacenter) {
                         .count();
     }
 
-    private static SortedMap<String, Integer> atMost(int nodes, SortedMap<String, Integer> keys) {
-        var fewer = new TreeMap<>(keys);
-        fewer.replaceAll((key, count) -> Math.min(nodes, count));
-        return fewer;
+    private static SortedMap<String, Integer> capCounts(
+            int nodes, SortedMap<String, Integer> keys) {
+        var capped = new TreeMap<>(keys);
+        capped.replaceAll((key, count) -> Math.min(nodes, count));
+        return capped;
     }
 }

@@ -16,8 +16,8 @@ import registry.rpc.acl.Resource;
  * @param node the name of this agent's node
  */
 record LocalPermissions(LocalState local, String node) {
-    boolean sees(Authorizer caller, HealthCheck check) {
-        return caller.allows(right(check, AccessLevel.READ));
+    boolean canRead(Authorizer caller, HealthCheck check) {
+        return caller.allows(permissionFor(check, AccessLevel.READ));
     }
 
     /**
@@ -25,27 +25,28 @@ record LocalPermissions(LocalState local, String node) {
      *
      * @param requestedAs the ID or name that the request used, for the error message
      */
-    void readService(ApiRequest request, String name, String asked) {
-        request.rights().require(Permission.read(Resource.SERVICE, name), asked);
+    void requireServiceRead(ApiRequest request, String name, String requestedAs) {
+        request.authorizer().require(Permission.read(Resource.SERVICE, name), requestedAs);
     }
 
-    private Permission right(HealthCheck check, AccessLevel access) {
+    private Permission permissionFor(HealthCheck check, AccessLevel access) {
         return check.serviceId().isEmpty()
                 ? new Permission(Resource.NODE, access, node)
                 : new Permission(Resource.SERVICE, access, check.serviceName());
     }
 
     /** Requires write permission on a service, if it exists. */
-    void writeService(ApiRequest request, String id) {
+    void requireServiceWrite(ApiRequest request, String id) {
         local.serviceName(id)
                 .ifPresent(name ->
-                        request.rights().require(Permission.write(Resource.SERVICE, name), id));
+                        request.authorizer().require(Permission.write(Resource.SERVICE, name), id));
     }
 
     /** Requires write permission on each existing check with the given ID. */
-    void writeCheck(ApiRequest request, String id) {
-        Authorizer caller = request.rights();
-        local.checksNamed(id).forEach(check -> caller.require(right(check, AccessLevel.WRITE), id));
+    void requireCheckWrite(ApiRequest request, String id) {
+        Authorizer caller = request.authorizer();
+        local.checksNamed(id)
+                .forEach(check -> caller.require(permissionFor(check, AccessLevel.WRITE), id));
     }
 
     /**
@@ -53,11 +54,11 @@ record LocalPermissions(LocalState local, String node) {
      *
      * @param serviceId empty or null for a node-level check
      */
-    void writeCheckOf(ApiRequest request, @Nullable String serviceId) {
+    void requireCheckOwnerWrite(ApiRequest request, @Nullable String serviceId) {
         if (serviceId == null || serviceId.isEmpty()) {
-            request.rights().require(Permission.write(Resource.NODE, node));
+            request.authorizer().require(Permission.write(Resource.NODE, node));
         } else {
-            writeService(request, serviceId);
+            requireServiceWrite(request, serviceId);
         }
     }
 }

@@ -17,17 +17,18 @@ final class LocalStateWatcher {
      *
      * @param watch registers a listener for relevant changes and returns an action that removes it
      */
-    static void await(UnaryOperator<Runnable> watch, BooleanSupplier changed, Duration hold) {
+    static void await(UnaryOperator<Runnable> watch, BooleanSupplier changed, Duration timeout) {
         if (changed.getAsBoolean()) {
             return;
         }
-        long end = System.nanoTime() + hold.toNanos();
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         var changes = new Semaphore(0);
         Runnable unwatch = watch.apply(changes::release);
         try {
             // Check again after registering, in case a change happened in between.
             while (!changed.getAsBoolean()
-                    && changes.tryAcquire(end - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                    && changes.tryAcquire(
+                            deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
                 changes.drainPermits();
             }
         } catch (InterruptedException e) {

@@ -56,7 +56,7 @@ final class LogStreamBuffer {
         var out = new ByteArrayOutputStream(bytes + 100);
         lines.forEach(out::writeBytes);
         if (dropped > 0) {
-            out.writeBytes(dropped(dropped));
+            out.writeBytes(droppedWarning(dropped));
         }
         lines.clear();
         bytes = 0;
@@ -65,14 +65,15 @@ final class LogStreamBuffer {
     }
 
     /** Formats the warning about dropped lines like a regular log line. */
-    private byte[] dropped(long count) {
-        String form =
+    private byte[] droppedWarning(long count) {
+        String format =
                 json
                         ? """
                         {"@level":"warn","@message":"%2$s","@module":"agent.monitor","@timestamp":"%1$s","count":%3$d}
                         """
                         : "%s [WARN]  agent.monitor: %s: count=%d\n";
         String message = "dropped log lines because the client is reading too slowly";
-        return form.formatted(AgentLog.TIME.format(Instant.now()), message, count).getBytes(UTF_8);
+        return format.formatted(AgentLog.TIME.format(Instant.now()), message, count)
+                .getBytes(UTF_8);
     }
 }

@@ -19,12 +19,12 @@ import registry.rpc.acl.Resource;
  * @param node the name of this agent's node
  */
 record MonitorRoutes(AgentControl control, String node) {
-    private static final RequiredPermission NEED = RequiredPermission.read(Resource.AGENT);
+    private static final RequiredPermission PERMISSION = RequiredPermission.read(Resource.AGENT);
     private static final List<String> LEVELS =
             List.of("TRACE", "DEBUG", "INFO", "WARN", "ERR", "ERROR");
 
     void addTo(RouteTable.Builder table) {
-        table.with(NEED).add("GET", "/v1/agent/monitor", this::monitor, RouteFlag.WAITS);
+        table.with(PERMISSION).add("GET", "/v1/agent/monitor", this::monitor, RouteFlag.WAITS);
     }
 
     private ApiResponse monitor(ApiRequest request) {
@@ -59,7 +59,7 @@ record MonitorRoutes(AgentControl control, String node) {
     /** Checks the token again, because its permission may be revoked while the stream is open. */
     private boolean mayRead(ApiRequest request) {
         try {
-            NEED.check(request, node);
+            PERMISSION.check(request, node);
             return true;
         } catch (ApiException e) {
             return false;

@@ -28,7 +28,7 @@ record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
     }
 
     void addTo(RouteTable.Builder table) {
-        table.with(RequiredPermission.NOTHING).add("GET", "/v1/agent/ready", _ -> check());
+        table.with(RequiredPermission.NONE).add("GET", "/v1/agent/ready", _ -> check());
     }
 
     ApiResponse check() {

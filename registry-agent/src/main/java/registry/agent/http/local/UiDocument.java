@@ -124,6 +124,6 @@ record UiDocument(byte[] html, String etag, String contentSecurityPolicy) {
     }
 
     private static String hash(byte[] bytes) {
-        return Base64.getEncoder().encodeToString(Sha256.start().digest(bytes));
+        return Base64.getEncoder().encodeToString(Sha256.newDigest().digest(bytes));
     }
 }

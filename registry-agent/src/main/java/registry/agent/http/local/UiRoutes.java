@@ -23,9 +23,9 @@ final class UiRoutes {
 
     void addTo(RouteTable.Builder table) {
         if (config.ui().enabled()) {
-            RouteTable.Builder page = table.with(RequiredPermission.NOTHING);
+            RouteTable.Builder page = table.with(RequiredPermission.NONE);
             for (String method : List.of("GET", "HEAD")) {
-                page.add(method, "/ui/", this::answer);
+                page.add(method, "/ui/", this::serve);
                 page.add(method, "/", request -> ApiResponse.empty(301).with("Location", "ui/"));
             }
         }
@@ -40,7 +40,7 @@ final class UiRoutes {
     }
 
     /** Returns the document, or redirects a URL of Consul's UI to the corresponding page. */
-    ApiResponse answer(ApiRequest request) {
+    ApiResponse serve(ApiRequest request) {
         String rest = request.rest();
         if (!rest.isEmpty()) {
             // Consul's URLs have the form /ui/DATACENTER/services/web.

@@ -19,7 +19,7 @@ record UnsupportedRoutes(boolean debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
 
     void addTo(RouteTable.Builder table) {
-        RouteTable.Builder open = table.with(RequiredPermission.NOTHING);
+        RouteTable.Builder open = table.with(RequiredPermission.NONE);
         for (String method : List.of("GET", "PUT", "POST", "DELETE")) {
             open.add(method, "/v1/connect/", request -> noMesh());
             open.add(method, "/v1/agent/connect/", UnsupportedRoutes::agentMesh);
@@ -28,7 +28,7 @@ record UnsupportedRoutes(boolean debug) {
         open.add("GET", "/v1/config/", UnsupportedRoutes::configEntries);
         open.add("PUT", "/v1/config", UnsupportedRoutes::writeConfigEntry);
         open.add("DELETE", "/v1/config/", UnsupportedRoutes::writeConfigEntry);
-        table.with(RequiredPermission.NOTHING, RouteFlag.NAMESPACED, RouteFlag.DATACENTER)
+        table.with(RequiredPermission.NONE, RouteFlag.NAMESPACED, RouteFlag.DATACENTER)
                 .add(
                         "GET",
                         "/v1/catalog/gateway-services/",

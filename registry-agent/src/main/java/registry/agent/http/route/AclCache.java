@@ -51,13 +51,13 @@ public final class AclCache {
      * The wait time of a refresh query. A change of the default policy does not wake the query, so
      * it is detected only after this time.
      */
-    private static final Duration HOLD = Duration.ofSeconds(30);
+    private static final Duration REFRESH_WAIT_TIME = Duration.ofSeconds(30);
 
     /**
      * The time after which an unused token is evicted. It exceeds the default maximum duration of a
      * blocking query.
      */
-    private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(15);
+    private static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     /**
      * The cache capacity. Each token takes about 16 KB for its secret, its rules and a blocking
@@ -65,17 +65,17 @@ public final class AclCache {
      */
     private static final int MAX_TOKENS = 2048;
 
-    private static final long PATIENCE_SECONDS = 30;
-    private static final Duration RETRY = Duration.ofSeconds(1);
+    private static final long RESOLVE_TIMEOUT_SECONDS = 30;
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /**
      * The interval at which a client agent polls whether ACLs have been enabled, which requires a
      * server restart.
      */
-    private static final Duration SWITCH = Duration.ofSeconds(30);
+    private static final Duration ACL_STATUS_POLL_INTERVAL = Duration.ofSeconds(30);
 
     private final ServerClient serverClient;
-    private final AgentTokens own;
+    private final AgentTokens agentTokens;
     private final String downPolicy;
     private final Executor executor;
     private final Authorizer recovery;
@@ -84,9 +84,9 @@ public final class AclCache {
      * Whether the local configuration determines if ACLs are enabled. Otherwise the agent follows
      * the servers.
      */
-    private final boolean decided;
+    private final boolean configuredLocally;
 
-    private volatile boolean on;
+    private volatile boolean enabled;
     private final Map<String, CachedToken> tokens = new ConcurrentHashMap<>();
 
     /**
@@ -96,13 +96,17 @@ public final class AclCache {
      * @param executor runs the blocking refresh loops
      */
     public AclCache(
-            ServerClient serverClient, AgentTokens own, AgentConfig config, Executor executor) {
+            ServerClient serverClient,
+            AgentTokens agentTokens,
+            AgentConfig config,
+            Executor executor) {
         this.serverClient = serverClient;
-        this.own = own;
+        this.agentTokens = agentTokens;
         this.downPolicy = config.acl().downPolicy();
         this.executor = executor;
-        this.decided = config.node().server() || config.acl().server().enabled();
-        this.on = config.acl().server().enabled() || !decided && own.isAclEnabled();
+        this.configuredLocally = config.node().server() || config.acl().server().enabled();
+        this.enabled =
+                config.acl().server().enabled() || !configuredLocally && agentTokens.isAclEnabled();
         String node = config.node().name();
         this.recovery =
                 new Authorizer(
@@ -119,33 +123,33 @@ public final class AclCache {
      * determines that.
      */
     public void start() {
-        if (!decided) {
-            executor.execute(this::followSwitch);
+        if (!configuredLocally) {
+            executor.execute(this::trackAclStatus);
         }
     }
 
     /** Returns whether ACLs are enabled. */
-    public boolean isOn() {
-        return on;
+    public boolean isEnabled() {
+        return enabled;
     }
 
     /**
      * Resolves the anonymous token in a loop. Any successful response means that ACLs are enabled.
      */
-    private void followSwitch() {
+    private void trackAclStatus() {
         long index = 0;
         try {
             while (true) {
                 try {
                     index = read("", index).index();
-                    turn(true);
+                    setEnabled(true);
                 } catch (ApiException e) {
-                    boolean off = e.kind() == ApiException.Kind.ACL_DISABLED;
-                    if (off) {
-                        turn(false);
+                    boolean disabled = e.kind() == ApiException.Kind.ACL_DISABLED;
+                    if (disabled) {
+                        setEnabled(false);
                     }
                     index = 0;
-                    Thread.sleep(off ? SWITCH : RETRY);
+                    Thread.sleep(disabled ? ACL_STATUS_POLL_INTERVAL : RETRY_DELAY);
                 }
             }
         } catch (InterruptedException closed) {
@@ -153,16 +157,18 @@ public final class AclCache {
         }
     }
 
-    private void turn(boolean now) {
-        if (on != now) {
-            on = now;
-            own.setAclEnabled(now);
+    private void setEnabled(boolean newValue) {
+        if (enabled != newValue) {
+            enabled = newValue;
+            agentTokens.setAclEnabled(newValue);
         }
     }
 
     private ApiResponse read(String secret, long index) throws InterruptedException {
         return serverClient.call(
-                ServerRequest.of(AclEndpoint.GRANT).withToken(secret).waiting(index, HOLD));
+                ServerRequest.of(AclEndpoint.GRANT)
+                        .withToken(secret)
+                        .waiting(index, REFRESH_WAIT_TIME));
     }
 
     /**
@@ -171,9 +177,9 @@ public final class AclCache {
      * bearer tokens that must not cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
-        String secret = sent(query, headers);
+        String secret = requestSecret(query, headers);
         return secret.isEmpty()
-                ? own.secret(AgentTokenType.DEFAULT)
+                ? agentTokens.secret(AgentTokenType.DEFAULT)
                 : Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH);
     }
 
@@ -181,7 +187,7 @@ public final class AclCache {
      * Returns the secret from the {@code token} parameter, the {@code X-Consul-Token} header or the
      * bearer token, in that order, or an empty string.
      */
-    public static String sent(QueryString query, UnaryOperator<@Nullable String> headers) {
+    public static String requestSecret(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = query.first("token");
         if (secret.isEmpty()) {
             secret = orEmpty(headers.apply("X-Consul-Token"));
@@ -200,9 +206,9 @@ public final class AclCache {
     }
 
     /** Returns whether {@link #authorizer} can be called without loading the token first. */
-    private boolean knows(String secret) {
-        CachedToken known = tokens.get(secret);
-        return known != null && known.first.isDone() || isRecovery(secret);
+    private boolean isCached(String secret) {
+        CachedToken cached = tokens.get(secret);
+        return cached != null && cached.firstResolution.isDone() || isRecovery(secret);
     }
 
     /**
@@ -212,14 +218,14 @@ public final class AclCache {
      *     resolved
      */
     public void load(String secret) {
-        if (knows(secret)) {
+        if (isCached(secret)) {
             return;
         }
-        makeRoom();
-        CachedToken known = tokens.computeIfAbsent(secret, CachedToken::new);
-        known.begin();
+        evictIfFull();
+        CachedToken cached = tokens.computeIfAbsent(secret, CachedToken::new);
+        cached.startRefresh();
         try {
-            known.first.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            cached.firstResolution.get(RESOLVE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException e) {
             throw ApiException.of(e);
         } catch (TimeoutException e) {
@@ -234,12 +240,12 @@ public final class AclCache {
      * Evicts the least recently used tokens while the cache is full. Secrets that the servers have
      * not confirmed are evicted first, because any client can make them up.
      */
-    private synchronized void makeRoom() {
+    private synchronized void evictIfFull() {
         while (tokens.size() >= MAX_TOKENS) {
             tokens.values().stream()
                     .min(
                             Comparator.comparing(CachedToken::isConfirmed)
-                                    .thenComparingLong(each -> each.used))
+                                    .thenComparingLong(token -> token.lastUsedNanos))
                     .ifPresent(CachedToken::evict);
         }
     }
@@ -250,32 +256,32 @@ public final class AclCache {
      * @throws ApiException FORBIDDEN if the token is not cached, was deleted or has expired;
      *     NO_LEADER if the servers are unreachable and the down policy is {@code deny}
      */
-    Authorizer of(String secret) {
+    Authorizer authorizer(String secret) {
         if (isRecovery(secret)) {
             return recovery;
         }
-        CachedToken known = tokens.get(secret);
-        Authorizer rights = known == null ? null : known.rights();
-        if (rights == null) {
+        CachedToken cached = tokens.get(secret);
+        Authorizer authorizer = cached == null ? null : cached.currentAuthorizer();
+        if (authorizer == null) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
         }
-        return rights;
+        return authorizer;
     }
 
     /**
      * Returns whether a token has a permission, without blocking. If the token is not cached,
      * returns false, loads it in the background and then runs {@code onResolved} if it exists.
      */
-    public boolean allows(String secret, Permission right, Runnable onResolved) {
-        if (!on) {
+    public boolean allows(String secret, Permission permission, Runnable onResolved) {
+        if (!enabled) {
             return true;
         }
-        boolean cached = knows(secret);
+        boolean cached = isCached(secret);
         try {
             if (!cached) {
                 executor.execute(() -> loadAndNotify(secret, onResolved));
             }
-            return cached && of(secret).allows(right);
+            return cached && authorizer(secret).allows(permission);
         } catch (ApiException | RejectedExecutionException e) {
             // The token was deleted, the down policy denies it, or the agent is stopping.
             return false;
@@ -301,7 +307,7 @@ public final class AclCache {
     public boolean authenticates(String secret) {
         try {
             load(secret);
-            String accessor = of(secret).accessor();
+            String accessor = authorizer(secret).accessor();
             return !accessor.equals(Authorizer.ANONYMOUS)
                     && !accessor.equals(Authorizer.UNKNOWN_ACCESSOR);
         } catch (ApiException e) {
@@ -313,7 +319,7 @@ public final class AclCache {
     }
 
     private boolean isRecovery(String secret) {
-        String configured = own.secret(AgentTokenType.AGENT_RECOVERY);
+        String configured = agentTokens.secret(AgentTokenType.AGENT_RECOVERY);
         return !configured.isEmpty()
                 && MessageDigest.isEqual(configured.getBytes(UTF_8), secret.getBytes(UTF_8));
     }
@@ -321,45 +327,45 @@ public final class AclCache {
     /** A cached token, whose permissions are refreshed from the servers in the background. */
     private final class CachedToken {
         private final String secret;
-        private final CompletableFuture<Boolean> first = new CompletableFuture<>();
-        private final AtomicBoolean begun = new AtomicBoolean();
-        private final FutureTask<Boolean> following = new FutureTask<>(this::follow, true);
-        private volatile @Nullable Authorizer rights;
-        private volatile @Nullable ResolvedToken grant;
-        private volatile boolean cutOff;
-        private volatile long used = System.nanoTime();
+        private final CompletableFuture<Boolean> firstResolution = new CompletableFuture<>();
+        private final AtomicBoolean started = new AtomicBoolean();
+        private final FutureTask<Boolean> refreshTask = new FutureTask<>(this::refreshLoop, true);
+        private volatile @Nullable Authorizer authorizer;
+        private volatile @Nullable ResolvedToken resolvedToken;
+        private volatile boolean serversUnreachable;
+        private volatile long lastUsedNanos = System.nanoTime();
 
         CachedToken(String secret) {
             this.secret = secret;
         }
 
-        void begin() {
-            if (begun.compareAndSet(false, true)) {
-                executor.execute(following);
+        void startRefresh() {
+            if (started.compareAndSet(false, true)) {
+                executor.execute(refreshTask);
             }
         }
 
         boolean isConfirmed() {
-            ResolvedToken known = grant;
-            return known != null && !known.accessorId().equals(Authorizer.UNKNOWN_ACCESSOR);
+            ResolvedToken token = resolvedToken;
+            return token != null && !token.accessorId().equals(Authorizer.UNKNOWN_ACCESSOR);
         }
 
         void evict() {
             tokens.remove(secret, this);
-            following.cancel(true);
-            first.completeExceptionally(
+            refreshTask.cancel(true);
+            firstResolution.completeExceptionally(
                     new ApiException(
                             ApiException.Kind.OVERLOADED,
                             "too many ACL tokens are in use on this agent, try again later"));
         }
 
-        @Nullable Authorizer rights() {
-            used = System.nanoTime();
-            ResolvedToken known = grant;
-            if (known != null && known.hasExpired()) {
+        @Nullable Authorizer currentAuthorizer() {
+            lastUsedNanos = System.nanoTime();
+            ResolvedToken token = resolvedToken;
+            if (token != null && token.hasExpired()) {
                 return null;
             }
-            if (cutOff) {
+            if (serversUnreachable) {
                 switch (downPolicy) {
                     case "allow" -> {
                         return Authorizer.ALLOW_ALL;
@@ -368,34 +374,34 @@ public final class AclCache {
                     default -> {}
                 }
             }
-            return rights;
+            return authorizer;
         }
 
         /** Refreshes the token until it is idle, evicted or deleted, or cannot be resolved. */
-        private void follow() {
+        private void refreshLoop() {
             long index = 0;
             try {
-                while (System.nanoTime() - used < IDLE_NANOS) {
+                while (System.nanoTime() - lastUsedNanos < IDLE_TIMEOUT_NANOS) {
                     try {
-                        ApiResponse reply = read(secret, index);
-                        ResolvedToken given = Json.read(reply.body(), ResolvedToken.class);
-                        grant = given;
-                        rights = new Authorizer(given.accessorId(), given.rules());
-                        cutOff = false;
-                        index = reply.index();
-                        first.complete(true);
+                        ApiResponse response = read(secret, index);
+                        ResolvedToken resolved = Json.read(response.body(), ResolvedToken.class);
+                        resolvedToken = resolved;
+                        authorizer = new Authorizer(resolved.accessorId(), resolved.rules());
+                        serversUnreachable = false;
+                        index = response.index();
+                        firstResolution.complete(true);
                     } catch (ApiException e) {
-                        if (!outlives(e)) {
-                            rights = null;
+                        if (!handleRefreshFailure(e)) {
+                            authorizer = null;
                             tokens.remove(secret, this);
-                            first.completeExceptionally(e);
+                            firstResolution.completeExceptionally(e);
                             return;
                         }
-                        first.complete(true);
+                        firstResolution.complete(true);
                         // Reset the index, because restarted servers may have a different default
                         // policy.
                         index = 0;
-                        Thread.sleep(RETRY);
+                        Thread.sleep(RETRY_DELAY);
                     }
                 }
             } catch (InterruptedException closed) {
@@ -405,17 +411,17 @@ public final class AclCache {
         }
 
         /** Handles a failed refresh and returns whether the token stays cached. */
-        private boolean outlives(ApiException error) {
+        private boolean handleRefreshFailure(ApiException error) {
             if (error.kind() == ApiException.Kind.ACL_DISABLED) {
                 // The leader has not been restarted with ACLs enabled yet.
-                rights = Authorizer.ALLOW_ALL;
-                cutOff = false;
+                authorizer = Authorizer.ALLOW_ALL;
+                serversUnreachable = false;
                 return true;
             }
-            cutOff =
+            serversUnreachable =
                     error.kind() != ApiException.Kind.FORBIDDEN
-                            && (rights != null || downPolicy.equals("allow"));
-            return cutOff;
+                            && (authorizer != null || downPolicy.equals("allow"));
+            return serversUnreachable;
         }
     }
 }

@@ -34,7 +34,7 @@ public record ApiRequest(
         UnaryOperator<@Nullable String> headers,
         @Nullable InetAddress client,
         String token,
-        @Nullable AclCache known,
+        @Nullable AclCache aclCache,
         boolean pretty,
         byte[] body,
         InputStream upload)
@@ -43,11 +43,11 @@ public record ApiRequest(
 
     private ApiRequest with(byte[] body, InputStream upload) {
         return new ApiRequest(
-                method, path, rest, query, headers, client, token, known, pretty, body, upload);
+                method, path, rest, query, headers, client, token, aclCache, pretty, body, upload);
     }
 
-    public ApiRequest withBody(byte[] read) {
-        return with(read, upload);
+    public ApiRequest withBody(byte[] newBody) {
+        return with(newBody, upload);
     }
 
     public ApiRequest withUpload(InputStream in) {
@@ -76,13 +76,13 @@ public record ApiRequest(
      *
      * @throws ApiException FORBIDDEN if the token no longer exists
      */
-    public Authorizer rights() {
-        return known == null ? Authorizer.ALLOW_ALL : known.of(token);
+    public Authorizer authorizer() {
+        return aclCache == null ? Authorizer.ALLOW_ALL : aclCache.authorizer(token);
     }
 
     /** Returns the secret sent with the request, without the default token, or an empty string. */
     public String sentToken() {
-        return AclCache.sent(query, headers);
+        return AclCache.requestSecret(query, headers);
     }
 
     /**
@@ -91,9 +91,9 @@ public record ApiRequest(
      * @param description what that part is, such as {@code "node name"}, for the error message
      * @throws ApiException BAD_REQUEST if it is empty
      */
-    public String name(String what) {
+    public String name(String description) {
         if (rest.isEmpty()) {
-            throw ApiException.badRequest("Missing " + what);
+            throw ApiException.badRequest("Missing " + description);
         }
         return rest;
     }

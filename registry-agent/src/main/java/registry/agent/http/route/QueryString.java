@@ -16,7 +16,7 @@ public final class QueryString {
     static final QueryString EMPTY = new QueryString(List.of());
 
     /** The limit on the number of parameters, because each lookup is a linear scan. */
-    private static final int MOST = 1_000;
+    private static final int MAX_PARAMETERS = 1_000;
 
     /** Alternating names and values. */
     private final List<String> pairs;
@@ -36,20 +36,20 @@ public final class QueryString {
             return EMPTY;
         }
         var pairs = new ArrayList<String>(8);
-        int at = 0;
-        while (at <= raw.length()) {
-            int end = raw.indexOf('&', at);
+        int index = 0;
+        while (index <= raw.length()) {
+            int end = raw.indexOf('&', index);
             if (end < 0) {
                 end = raw.length();
             }
-            if (end > at) {
-                if (pairs.size() == 2 * MOST) {
+            if (end > index) {
+                if (pairs.size() == 2 * MAX_PARAMETERS) {
                     throw ApiException.badRequest(
-                            "A URL may have at most %d parameters".formatted(MOST));
+                            "A URL may have at most %d parameters".formatted(MAX_PARAMETERS));
                 }
-                int equals = raw.indexOf('=', at, end);
+                int equals = raw.indexOf('=', index, end);
                 boolean flag = equals < 0;
-                String name = UrlCodec.decodeQuery(raw.substring(at, flag ? end : equals));
+                String name = UrlCodec.decodeQuery(raw.substring(index, flag ? end : equals));
                 String value = flag ? "" : UrlCodec.decodeQuery(raw.substring(equals + 1, end));
                 if (name == null || value == null) {
                     return null;
@@ -57,7 +57,7 @@ public final class QueryString {
                 pairs.add(name);
                 pairs.add(value);
             }
-            at = end + 1;
+            index = end + 1;
         }
         return new QueryString(pairs);
     }
@@ -68,8 +68,8 @@ public final class QueryString {
 
     /** Returns the first value of a parameter, or an empty string if it is absent. */
     public String first(String name) {
-        int at = find(name);
-        return at < 0 ? "" : pairs.get(at + 1);
+        int index = find(name);
+        return index < 0 ? "" : pairs.get(index + 1);
     }
 
     /** Returns all values of a parameter, or an empty list if it is absent. */
@@ -78,9 +78,9 @@ public final class QueryString {
             return List.of();
         }
         var values = new ArrayList<String>();
-        for (int at = 0; at < pairs.size(); at += 2) {
-            if (pairs.get(at).equals(name)) {
-                values.add(pairs.get(at + 1));
+        for (int index = 0; index < pairs.size(); index += 2) {
+            if (pairs.get(index).equals(name)) {
+                values.add(pairs.get(index + 1));
             }
         }
         return List.copyOf(values);
@@ -101,13 +101,13 @@ public final class QueryString {
 
     /** Returns a copy without the given parameters. */
     public QueryString without(String... names) {
-        var left = new ArrayList<String>(pairs.size());
-        for (int at = 0; at < pairs.size(); at += 2) {
-            if (!List.of(names).contains(pairs.get(at))) {
-                left.addAll(pairs.subList(at, at + 2));
+        var remaining = new ArrayList<String>(pairs.size());
+        for (int index = 0; index < pairs.size(); index += 2) {
+            if (!List.of(names).contains(pairs.get(index))) {
+                remaining.addAll(pairs.subList(index, index + 2));
             }
         }
-        return new QueryString(left);
+        return new QueryString(remaining);
     }
 
     /**
@@ -115,16 +115,16 @@ public final class QueryString {
      */
     public String encoded() {
         var sorted = new UrlQuery();
-        for (int at = 0; at < pairs.size(); at += 2) {
-            sorted.add(pairs.get(at), pairs.get(at + 1));
+        for (int index = 0; index < pairs.size(); index += 2) {
+            sorted.add(pairs.get(index), pairs.get(index + 1));
         }
         return sorted.encoded().replaceFirst("[?]", "");
     }
 
     private int find(String name) {
-        for (int at = 0; at < pairs.size(); at += 2) {
-            if (pairs.get(at).equals(name)) {
-                return at;
+        for (int index = 0; index < pairs.size(); index += 2) {
+            if (pairs.get(index).equals(name)) {
+                return index;
             }
         }
         return -1;

@@ -44,7 +44,7 @@ public record ReadOptions(
         boolean stale = query.has("stale");
         boolean consistent = query.has("consistent");
         boolean cached = query.has("cached") && config.useCache();
-        boolean chosen = stale || consistent || cached || query.has("leader");
+        boolean hasExplicitMode = stale || consistent || cached || query.has("leader");
         Duration maxStale = Duration.ZERO;
         String maxStaleText = query.first("max_stale");
         if (!maxStaleText.isEmpty()) {
@@ -55,10 +55,10 @@ public record ReadOptions(
             if (parsed.isPositive()) {
                 maxStale = parsed;
                 stale = true;
-                chosen = true;
+                hasExplicitMode = true;
             }
         }
-        if (!chosen && discovery && config.discoveryMaxStale().isPositive()) {
+        if (!hasExplicitMode && discovery && config.discoveryMaxStale().isPositive()) {
             maxStale = config.discoveryMaxStale();
             stale = true;
         }
@@ -68,8 +68,8 @@ public record ReadOptions(
         if (cached && consistent) {
             throw conflict("cached");
         }
-        Duration wait = waitOf(query.first("wait"));
-        long index = indexOf(query.first("index"));
+        Duration wait = parseWait(query.first("wait"));
+        long index = parseIndex(query.first("index"));
         var consistency =
                 consistent
                         ? Consistency.CONSISTENT
@@ -79,12 +79,14 @@ public record ReadOptions(
                 maxStale,
                 cached,
                 index,
-                index == 0 ? Duration.ZERO : hold(wait, config.defaultTime(), config.maxTime()));
+                index == 0
+                        ? Duration.ZERO
+                        : waitTimeWithJitter(wait, config.defaultTime(), config.maxTime()));
     }
 
-    private static ApiException conflict(String word) {
+    private static ApiException conflict(String parameter) {
         return ApiException.badRequest(
-                "Cannot specify ?" + word + " with ?consistent, conflicting semantics.");
+                "Cannot specify ?" + parameter + " with ?consistent, conflicting semantics.");
     }
 
     /**
@@ -92,7 +94,7 @@ public record ReadOptions(
      *
      * @throws ApiException BAD_REQUEST if it is not a valid duration
      */
-    public static Duration waitOf(String text) {
+    public static Duration parseWait(String text) {
         Duration wait = text.isEmpty() ? Duration.ZERO : duration(text);
         if (wait == null) {
             throw ApiException.badRequest("Invalid wait time");
@@ -104,15 +106,16 @@ public record ReadOptions(
      * Returns how long a blocking query may wait: the requested time or the default, capped at the
      * limit, plus up to 1/16 of jitter so that clients do not all return at the same time.
      */
-    public static Duration hold(Duration wish, Duration usual, Duration limit) {
-        Duration wait = wish.isPositive() ? wish : usual;
+    public static Duration waitTimeWithJitter(
+            Duration requested, Duration defaultWait, Duration limit) {
+        Duration wait = requested.isPositive() ? requested : defaultWait;
         if (wait.compareTo(limit) > 0) {
             wait = limit;
         }
         return wait.plusNanos(ThreadLocalRandom.current().nextLong(wait.toNanos() / 16 + 1));
     }
 
-    private static long indexOf(String text) {
+    private static long parseIndex(String text) {
         if (text.isEmpty()) {
             return 0;
         }

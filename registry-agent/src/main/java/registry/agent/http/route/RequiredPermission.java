@@ -12,7 +12,7 @@ import registry.rpc.acl.Resource;
  */
 public final class RequiredPermission {
     /** No permission is required. */
-    public static final RequiredPermission NOTHING = new RequiredPermission(null, AccessLevel.DENY);
+    public static final RequiredPermission NONE = new RequiredPermission(null, AccessLevel.DENY);
 
     /** The servers enforce the permission, using the token that is forwarded with the request. */
     public static final RequiredPermission SERVERS = new RequiredPermission(null, AccessLevel.DENY);
@@ -46,7 +46,7 @@ public final class RequiredPermission {
 
     /** Returns whether this agent must resolve the token. */
     public boolean isLocal() {
-        return this != NOTHING && this != SERVERS;
+        return this != NONE && this != SERVERS;
     }
 
     /**
@@ -60,7 +60,7 @@ public final class RequiredPermission {
         if (!isLocal()) {
             return;
         }
-        Authorizer caller = request.rights();
+        Authorizer caller = request.authorizer();
         if (resource != null) {
             caller.require(new Permission(resource, access, resource.isNamed() ? node : ""));
         }

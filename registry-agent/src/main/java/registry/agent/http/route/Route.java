@@ -13,8 +13,8 @@ import registry.rpc.RouteFlag;
 public record Route(
         String method,
         String path,
-        RequiredPermission need,
-        Set<RouteFlag> traits,
+        RequiredPermission permission,
+        Set<RouteFlag> flags,
         RouteHandler handler) {
     /**
      * Returns whether Javalin serves this route. Reads, blocking routes and frequently called
@@ -24,7 +24,7 @@ public record Route(
         return !is(RouteFlag.READ) && !is(RouteFlag.WAITS) && !is(RouteFlag.FREQUENT);
     }
 
-    public boolean is(RouteFlag trait) {
-        return traits.contains(trait);
+    public boolean is(RouteFlag flag) {
+        return flags.contains(flag);
     }
 }

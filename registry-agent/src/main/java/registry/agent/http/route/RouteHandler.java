@@ -14,7 +14,7 @@ public interface RouteHandler {
      *
      * @throws registry.api.ApiException to send an error response
      */
-    ApiResponse answer(ApiRequest request) throws IOException, InterruptedException;
+    ApiResponse handle(ApiRequest request) throws IOException, InterruptedException;
 
     /**
      * Returns the response for a {@link RouteFlag#READ} route if it is available in memory, and
@@ -22,7 +22,7 @@ public interface RouteHandler {
      *
      * @throws registry.api.ApiException to send an error response
      */
-    default @Nullable ApiResponse now(ApiRequest request) {
+    default @Nullable ApiResponse tryHandle(ApiRequest request) {
         return null;
     }
 }

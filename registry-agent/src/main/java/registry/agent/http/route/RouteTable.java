@@ -16,11 +16,11 @@ import registry.rpc.RouteFlag;
  * such a pattern takes precedence over a prefix.
  */
 public final class RouteTable {
-    private static final List<String> ORDER = List.of("GET", "POST", "PUT", "DELETE");
+    private static final List<String> METHOD_ORDER = List.of("GET", "POST", "PUT", "DELETE");
 
     /** The routes of one path by method, and the value of the {@code Allow} header for them. */
     public record Resource(String path, Map<String, Route> byMethod, String allow) {
-        private boolean fits(String requested) {
+        private boolean matchesWildcard(String requested) {
             int star = path.indexOf('*');
             return requested.length() >= path.length()
                     && requested.startsWith(path.substring(0, star))
@@ -40,16 +40,16 @@ public final class RouteTable {
     }
 
     private final Map<String, Resource> byPath;
-    private final List<Resource> withStar;
-    private final int deepest;
+    private final List<Resource> wildcardResources;
+    private final int maxDepth;
 
     private RouteTable(List<Route> routes) {
         var grouped = new TreeMap<String, Map<String, Route>>();
         for (Route route : routes) {
-            Route twin =
+            Route duplicate =
                     grouped.computeIfAbsent(route.path(), path -> new HashMap<>())
                             .put(route.method(), route);
-            if (twin != null) {
+            if (duplicate != null) {
                 throw new IllegalStateException(
                         "duplicate route: " + route.method() + " " + route.path());
             }
@@ -58,12 +58,15 @@ public final class RouteTable {
         grouped.forEach((path, byMethod) ->
                 resources.put(path, new Resource(path, byMethod, allow(byMethod.keySet()))));
         byPath = Map.copyOf(resources);
-        withStar = resources.values().stream().filter(each -> each.path().contains("*")).toList();
-        deepest = byPath.keySet().stream().mapToInt(RouteTable::slashes).max().orElse(0);
+        wildcardResources =
+                resources.values().stream()
+                        .filter(resource -> resource.path().contains("*"))
+                        .toList();
+        maxDepth = byPath.keySet().stream().mapToInt(RouteTable::countSlashes).max().orElse(0);
     }
 
     public static Builder builder() {
-        return new Builder(new ArrayList<>(), RequiredPermission.NOTHING, Set.of());
+        return new Builder(new ArrayList<>(), RequiredPermission.NONE, Set.of());
     }
 
     /** Returns the resource that matches a path, or null if there is none. */
@@ -72,14 +75,14 @@ public final class RouteTable {
         if (exact != null) {
             return exact;
         }
-        for (Resource starred : withStar) {
-            if (starred.fits(path)) {
+        for (Resource starred : wildcardResources) {
+            if (starred.matchesWildcard(path)) {
                 return starred;
             }
         }
         Resource longest = null;
         int slash = path.indexOf('/', 1);
-        for (int depth = 2; slash >= 0 && depth <= deepest; depth++) {
+        for (int depth = 2; slash >= 0 && depth <= maxDepth; depth++) {
             Resource found = byPath.get(path.substring(0, slash + 1));
             if (found != null) {
                 longest = found;
@@ -102,36 +105,38 @@ public final class RouteTable {
 
     private static String allow(Set<String> methods) {
         var out = new StringBuilder("OPTIONS");
-        ORDER.stream().filter(methods::contains).forEach(method -> out.append(',').append(method));
+        METHOD_ORDER.stream()
+                .filter(methods::contains)
+                .forEach(method -> out.append(',').append(method));
         return out.toString();
     }
 
-    private static int slashes(String path) {
+    private static int countSlashes(String path) {
         return (int) path.chars().filter(c -> c == '/').count();
     }
 
     /** A builder that applies its required permission and flags to each route added through it. */
     public static final class Builder {
         private final List<Route> routes;
-        private final RequiredPermission need;
-        private final Set<RouteFlag> traits;
+        private final RequiredPermission permission;
+        private final Set<RouteFlag> flags;
 
-        private Builder(List<Route> routes, RequiredPermission need, Set<RouteFlag> traits) {
+        private Builder(List<Route> routes, RequiredPermission permission, Set<RouteFlag> flags) {
             this.routes = routes;
-            this.need = need;
-            this.traits = traits;
+            this.permission = permission;
+            this.flags = flags;
         }
 
         /** Returns a builder for the same table with a different required permission and flags. */
-        public Builder with(RequiredPermission other, RouteFlag... others) {
-            return new Builder(routes, other, Set.of(others));
+        public Builder with(RequiredPermission newPermission, RouteFlag... newFlags) {
+            return new Builder(routes, newPermission, Set.of(newFlags));
         }
 
-        public void add(String method, String path, RouteHandler handler, RouteFlag... more) {
+        public void add(String method, String path, RouteHandler handler, RouteFlag... extraFlags) {
             var all = EnumSet.noneOf(RouteFlag.class);
-            all.addAll(traits);
-            all.addAll(List.of(more));
-            routes.add(new Route(method, path, need, all, handler));
+            all.addAll(flags);
+            all.addAll(List.of(extraFlags));
+            routes.add(new Route(method, path, permission, all, handler));
         }
 
         public RouteTable build() {

@@ -32,7 +32,7 @@ public final class UrlCodec {
         }
         // Reject invalid UTF-8, because replacement characters would map different keys to the
         // same one.
-        return text(PercentEncoding.decode(raw), CodingErrorAction.REPORT);
+        return decodeUtf8(PercentEncoding.decode(raw), CodingErrorAction.REPORT);
     }
 
     /**
@@ -43,10 +43,11 @@ public final class UrlCodec {
         if (raw.indexOf('%') < 0 && raw.indexOf('+') < 0) {
             return raw;
         }
-        return text(PercentEncoding.decode(raw.replace('+', ' ')), CodingErrorAction.REPLACE);
+        return decodeUtf8(PercentEncoding.decode(raw.replace('+', ' ')), CodingErrorAction.REPLACE);
     }
 
-    private static @Nullable String text(byte @Nullable [] bytes, CodingErrorAction onMalformed) {
+    private static @Nullable String decodeUtf8(
+            byte @Nullable [] bytes, CodingErrorAction onMalformed) {
         try {
             return bytes == null
                     ? null
@@ -73,15 +74,15 @@ public final class UrlCodec {
 
     /** Removes empty segments and resolves {@code .} and {@code ..}, keeping a trailing slash. */
     public static String clean(String path) {
-        var kept = new ArrayDeque<String>();
+        var segments = new ArrayDeque<String>();
         for (String segment : path.split("/", -1)) {
             if (segment.equals("..")) {
-                kept.pollLast();
+                segments.pollLast();
             } else if (!segment.isEmpty() && !segment.equals(".")) {
-                kept.addLast(segment);
+                segments.addLast(segment);
             }
         }
-        String joined = "/" + String.join("/", kept);
-        return path.endsWith("/") && !kept.isEmpty() ? joined + "/" : joined;
+        String joined = "/" + String.join("/", segments);
+        return path.endsWith("/") && !segments.isEmpty() ? joined + "/" : joined;
     }
 }

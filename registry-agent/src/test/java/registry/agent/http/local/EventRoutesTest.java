@@ -24,7 +24,7 @@ class EventRoutesTest {
                 "{\"Service\":\"%s\",\"Tags\":[\"rails\",\"v1\"]}"
                         .formatted(localService)
                         .getBytes(StandardCharsets.UTF_8);
-        return EventRoutes.isMeant(
+        return EventRoutes.matchesFilters(
                 new UserEvent(id, name, null, node, service, tag, 1, 7),
                 "node-1",
                 List.of(Json.read(serviceJson, AgentService.class)));

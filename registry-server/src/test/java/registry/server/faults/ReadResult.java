@@ -15,10 +15,10 @@ import registry.server.kv.KvEndpoint;
  * @param modified the key's {@code ModifyIndex}, or 0 if the key does not exist
  * @param value the value, or an empty string if the key does not exist
  */
-record Answer(long modified, String value) {
-    static final Answer ABSENT = new Answer(0, "");
+record ReadResult(long modified, String value) {
+    static final ReadResult ABSENT = new ReadResult(0, "");
 
-    static Answer of(ServerIncarnation server, String key, Consistency consistency)
+    static ReadResult of(ServerIncarnation server, String key, Consistency consistency)
             throws IOException, InterruptedException {
         var request = ServerRequest.of(KvEndpoint.GET, key).with(consistency);
         var reply = server.call(request);
@@ -26,7 +26,7 @@ record Answer(long modified, String value) {
             return ABSENT;
         }
         JsonNode pair = Json.tree(reply.body()).path(0);
-        return new Answer(
+        return new ReadResult(
                 pair.path("ModifyIndex").asLong(),
                 new String(pair.path("Value").binaryValue(), UTF_8).strip());
     }
