@@ -31,8 +31,9 @@ if ! made_of | cmp -s - "$runtime.made-of"; then
     rm -rf "$runtime"
     # A distinct implementor name keeps the launcher from using this runtime's AOT caches with the full JDK.
     sed 's/^IMPLEMENTOR="/&registry with modules of /' "$JAVA_HOME/release" >"$runtime.release"
+    # The modules of Debian's JDK, which the Dockerfile uses, contain 700 MB of native debug symbols.
     "$JAVA_HOME/bin/jlink" --add-modules "$modules" --strip-debug --no-header-files --no-man-pages --compress $compress \
-        --release-info "$runtime.release" --output "$runtime"
+        --exclude-files '**.debuginfo' --release-info "$runtime.release" --output "$runtime"
     rm "$runtime.release" "$runtime/bin/jwebserver" "$runtime/lib/jrt-fs.jar"
     made_of >"$runtime.made-of"
 fi
