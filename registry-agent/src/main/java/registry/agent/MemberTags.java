@@ -15,7 +15,7 @@ final class MemberTags {
     static SortedMap<String, String> of(AgentConfig config, String nodeId) {
         SortedMap<String, String> tags = new TreeMap<>();
         tags.put("acls", config.acl().server().enabled() ? "1" : "0");
-        // The registry version takes the place of Consul's Git revision.
+        // The registry version replaces Consul's Git revision.
         tags.put("build", ConsulVersion.TEXT + ":" + Version.REGISTRY);
         tags.put("dc", config.node().datacenter());
         tags.put("id", nodeId);

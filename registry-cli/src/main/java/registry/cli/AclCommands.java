@@ -15,7 +15,7 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
-/** Commands of {@code registry acl} beside those that each {@link AclKind} has. */
+/** The {@code registry acl} subcommands that are not shared by every {@link AclKind}. */
 final class AclCommands {
     private static final int ATTEMPTS = 60;
     private static final long PAUSE_MILLIS = 500;
@@ -55,9 +55,9 @@ final class AclCommands {
         if (!flags.isJson()) {
             terminal.complain(
                     """
-                    Keep the SecretID: it may do everything, and is not shown again. Next:
+                    Store the SecretID securely. It grants full access to the cluster. Next steps:
                       export CONSUL_HTTP_TOKEN=SECRETID
-                      registry acl denials      # who was refused what, or would be
+                      registry acl denials      # list requests that lack a permission
                       registry acl token create -description "the app" -service-identity web\
                     """);
         }
@@ -78,11 +78,11 @@ final class AclCommands {
 
     static void denials(Flags flags, Terminal terminal, AgentConnection agent) {
         agent.show(
-                "Failed to retrieve the refusals",
+                "Failed to retrieve ACL denials",
                 "/v1/acl/denials",
                 all -> {
                     if (all.isEmpty()) {
-                        terminal.complain("Nobody has lacked a right since the agent started.");
+                        terminal.complain("No requests have been denied since the agent started.");
                         return;
                     }
                     var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");
@@ -100,11 +100,12 @@ final class AclCommands {
     }
 
     static void replication(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Failed to ask for the copies of tokens";
+        String trouble = "Error querying ACL replication";
         String path = "/v1/acl/replication";
         if (flags.isGiven("accept")) {
             agent.call(trouble, "PUT", path, new UrlQuery());
-            terminal.say("The tokens of the other datacenter are taken over as they are now.");
+            terminal.say(
+                    "Replication will resume from the current state of the source datacenter.");
             return;
         }
         JsonNode status = agent.getJson(trouble, path);
@@ -114,22 +115,23 @@ final class AclCommands {
         }
         String source = status.path("SourceDatacenter").asText();
         if (source.isEmpty()) {
-            terminal.say("This datacenter has its own tokens.");
+            terminal.say("ACL replication is not enabled in this datacenter.");
             return;
         }
         boolean isKnown = !status.path("LastSuccess").asText().startsWith("0001");
         long age = status.path("SecondsAgo").asLong();
         terminal.say(
                 (isKnown
-                                ? "Copied from %s, complete %d s ago."
-                                : "Not copied from %s since the leader began %d s ago. It does not know how old the copies are.")
+                                ? "Replicating from %s. The last successful sync was %d s ago."
+                                : "No successful sync from %s since the leader was elected %d s ago. The "
+                                        + "age of the replicated data is unknown.")
                         .formatted(source, age));
         String error = status.path("LastErrorMessage").asText();
         if (!error.isEmpty()) {
             terminal.say("Last error: " + error);
         }
         for (JsonNode conflict : status.path("Conflicts")) {
-            terminal.say("Not copied: " + conflict.asText());
+            terminal.say("Not replicated: " + conflict.asText());
         }
     }
 
@@ -137,12 +139,13 @@ final class AclCommands {
         List<String> words = flags.arguments();
         if (words.isEmpty() || words.size() > 2) {
             throw CommandException.misuse(
-                    "Expected RESOURCE:ACCESS and a name, as service:write web");
+                    "Expected RESOURCE:ACCESS and an optional name, such as service:write web");
         }
         Permission right = right(words.getFirst(), words.size() == 2 ? words.get(1) : "");
         boolean other = flags.isGiven("id") || flags.isGiven("accessor-id");
         String trouble =
-                "Error reading the token of " + (other ? "-id" : "-token or CONSUL_HTTP_TOKEN");
+                "Error reading the token given by "
+                        + (other ? "-id" : "-token or CONSUL_HTTP_TOKEN");
         String id = other ? AclKind.TOKEN.id(flags, agent, trouble) : "self";
         JsonNode token =
                 agent.getJson(trouble, AclKind.TOKEN.path(id), new UrlQuery().add("expanded", ""));
@@ -173,7 +176,8 @@ final class AclCommands {
         AccessLevel access = parts.length == 2 ? AccessLevel.of(parts[1]).orElse(null) : null;
         if (resource == null || access == null || access == AccessLevel.DENY) {
             throw new CommandException(
-                    "\"%s\" is no right, expected RESOURCE:ACCESS with one of %s and read, list or write"
+                    ("Invalid permission \"%s\": expected RESOURCE:ACCESS, where RESOURCE is"
+                                    + " one of %s and ACCESS is read, list or write")
                             .formatted(word, List.of(Resource.values())));
         }
         return new Permission(resource, access, name);

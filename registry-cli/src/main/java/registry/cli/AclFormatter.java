@@ -6,7 +6,7 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 
-/** Tokens, policies and roles as Consul's commands print them. */
+/** Formats tokens, policies and roles as the Consul CLI does. */
 final class AclFormatter {
     private static final String INDENT = "   ";
     private static final List<String> GRANTS =
@@ -19,7 +19,7 @@ final class AclFormatter {
 
     private AclFormatter() {}
 
-    /** {@code LABEL: value}, with the values of all lines below each other. */
+    /** Returns {@code LABEL: value}, with the label padded to the given width. */
     private static String line(int width, String label, String value) {
         return (label + ":").concat(" ".repeat(width - label.length() - 1)) + value;
     }
@@ -41,7 +41,7 @@ final class AclFormatter {
         return String.join("\n", lines);
     }
 
-    /** As Go prints a time. */
+    /** Converts an RFC 3339 time in UTC to Go's default time format, without fractional seconds. */
     private static String time(String text) {
         return text.replaceFirst("T([0-9:]+).*", " $1 +0000 UTC");
     }
@@ -87,7 +87,7 @@ final class AclFormatter {
         return texts.isEmpty() ? none : String.join(", ", texts);
     }
 
-    /** A policy with its rules, or a role. */
+    /** Formats a role, or a policy with its rules. */
     static String object(JsonNode object, boolean meta) {
         List<String> lines = lines(object, meta);
         lines.add(1, line(14, "Name", object.path("Name").asText()));
@@ -98,7 +98,7 @@ final class AclFormatter {
         return String.join("\n", lines);
     }
 
-    /** A policy or role in a list: its name, and the rest below it. */
+    /** Formats a policy or role as a list entry: its name, followed by its indented fields. */
     static String listed(JsonNode object, boolean meta) {
         return object.path("Name").asText()
                 + ":\n"

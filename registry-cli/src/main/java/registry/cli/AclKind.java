@@ -15,14 +15,15 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
- * A kind of object of access control, with the commands that each of them has. Source: Consul 1.9.8
+ * The types of ACL objects, with the create, read, update, delete and list commands that they
+ * share. The behavior follows Consul 1.9.8.
  */
 enum AclKind {
     TOKEN("tokens"),
     POLICY("policies"),
     ROLE("roles");
 
-    /** Ids that commands know by a name. */
+    /** The IDs of the built-in token and policy, by the names that {@code -id} accepts for them. */
     static final Map<String, String> WELL_KNOWN =
             Map.of(
                     "anonymous", "00000000-0000-0000-0000-000000000002",
@@ -34,7 +35,7 @@ enum AclKind {
         this.plural = plural;
     }
 
-    /** As commands and paths name it. */
+    /** Returns the name used in commands and API paths. */
     @Override
     public String toString() {
         return name().toLowerCase(Locale.ROOT);
@@ -115,7 +116,10 @@ enum AclKind {
         show(agent.putJson(trouble, path(id), body), flags, terminal);
     }
 
-    /** Adds to {@code body} what the object keeps: of a token all that no option replaces. */
+    /**
+     * Copies the existing fields that the update preserves into {@code body}. A token keeps every
+     * field that no flag replaces. A policy or role is merged unless {@code -no-merge} is set.
+     */
     private void keep(Flags flags, JsonNode before, ObjectNode body) {
         Map<String, List<String>> lists =
                 Map.of(
@@ -151,7 +155,7 @@ enum AclKind {
         }
     }
 
-    /** The id that the options mean: whole, a beginning of one, or that of a name. */
+    /** Returns the full ID of the object that the flags select by ID, unique ID prefix or name. */
     String id(Flags flags, AgentConnection agent, String trouble) {
         String id = flags.get("id", flags.get("accessor-id"));
         id = WELL_KNOWN.getOrDefault(id, id);
@@ -193,7 +197,7 @@ enum AclKind {
         }
     }
 
-    /** What the options say of the object. */
+    /** Builds the request body from the flags. */
     private static ObjectNode body(Flags flags, Terminal terminal) throws IOException {
         ObjectNode body = Json.mapper().createObjectNode();
         if (flags.isGiven("description")) {

@@ -32,31 +32,35 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * The agent that a command talks to, found as Consul's commands find theirs; failures read as
- * theirs.
+ * The connection from a command to an agent. It is configured by the same flags and environment
+ * variables as the Consul CLI, and reports failures in the same format.
+ *
+ * <p>Request methods throw a {@link CommandException} whose message starts with their {@code
+ * errorPrefix} argument.
  */
 final class AgentConnection implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofMinutes(11);
 
     private static final Duration JUDGED = Duration.ofSeconds(5);
     private static final String CONNECT_FAILED = "Error connecting to Consul agent";
-    private static final String NO_AGENT = "\nDoes the agent run? Another address: -http-addr";
+    private static final String NO_AGENT =
+            "\nCheck that the agent is running, or set its address with -http-addr.";
 
     private final Flags flags;
     private final Terminal terminal;
     private @Nullable RegistryClient client;
     private boolean isAnonymous;
 
-    /** Nothing is read or sent yet. */
+    /** Creates a connection. No file is read and no request is sent until it is first used. */
     AgentConnection(Flags flags, Terminal terminal) {
         this.flags = flags;
         this.terminal = terminal;
     }
 
     /**
-     * For what asks in its own way.
+     * Returns the underlying client, creating it on first use.
      *
-     * @throws CommandException when the options ask for what can't be done
+     * @throws CommandException if the connection flags are invalid
      */
     RegistryClient client() {
         if (client == null) {
@@ -69,7 +73,8 @@ final class AgentConnection implements AutoCloseable {
         for (String option : List.of("namespace", "partition")) {
             if (!List.of("", "default").contains(flags.get(option))) {
                 throw new CommandException(
-                        "-%s=%s: only \"default\" exists".formatted(option, flags.get(option)));
+                        "-%s=%s: only \"default\" is supported"
+                                .formatted(option, flags.get(option)));
             }
         }
         var headers = new TreeMap<String, String>();
@@ -114,7 +119,7 @@ final class AgentConnection implements AutoCloseable {
                         file("client-key", "CONSUL_CLIENT_KEY"));
         if ((files.certificate() == null) != (files.key() == null)) {
             throw new CommandException(
-                    CONNECT_FAILED + ": -client-cert and -client-key: each needs the other");
+                    CONNECT_FAILED + ": -client-cert and -client-key must be used together");
         }
         return new ClientTls(
                 files,
@@ -147,7 +152,7 @@ final class AgentConnection implements AutoCloseable {
         if (text.startsWith("unix://")) {
             return RegistryClient.socket(Path.of(text.substring("unix://".length())));
         }
-        // With CONSUL_HTTP_SSL nothing is sent without TLS, also not to an http:// address.
+        // CONSUL_HTTP_SSL enforces TLS even for an http:// address.
         boolean secure = isTrue("CONSUL_HTTP_SSL", false) || text.startsWith("https://");
         String host = text.replaceFirst("^(https?|tcp)://", "").replaceFirst("/+$", "");
         try {
@@ -156,7 +161,7 @@ final class AgentConnection implements AutoCloseable {
                 return address.toUri();
             }
         } catch (IllegalArgumentException e) {
-            // It is no address either.
+            // The invalid address is reported below.
         }
         throw new CommandException(
                 "%s: \"%s\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH"
@@ -176,9 +181,11 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Shows one answer of the agent, as JSON or as {@code text} writes it.
+     * Sends a GET request and prints the response, as JSON if {@code -format=json} is set and
+     * otherwise with {@code formatter}.
      *
-     * @param path a JSON pointer may follow, as in {@code /v1/agent/self#/Stats}, to a part of it
+     * @param path the API path, optionally followed by a JSON pointer that selects a part of the
+     *     response, as in {@code /v1/agent/self#/Stats}
      */
     void show(String trouble, String path, Consumer<JsonNode> text) {
         String[] parts = path.split("#", 2);
@@ -194,21 +201,17 @@ final class AgentConnection implements AutoCloseable {
         return call(trouble, "PUT", path, new UrlQuery(), Json.write(body));
     }
 
-    /** Sends a request without a body; whatever is answered but 200 is a failure. */
+    /** Sends a request without a body, and fails unless the status is 200. */
     Response call(String trouble, String method, String path, UrlQuery urlQuery) {
         return call(trouble, method, path, urlQuery, new byte[0]);
     }
 
-    /**
-     * Sends a request; whatever is answered but 200 is a failure.
-     *
-     * @param trouble what the failure's text begins with
-     */
+    /** Sends a request, and fails unless the status is 200. */
     Response call(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
         return ok(trouble, send(trouble, method, path, urlQuery, body));
     }
 
-    /** Any answer is one; only its absence is a failure. */
+    /** Sends a request and returns the response regardless of its status. */
     Response send(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
         return send(trouble, method, path, urlQuery, body, PATIENCE);
     }
@@ -224,19 +227,25 @@ final class AgentConnection implements AutoCloseable {
         return exchange(trouble, method, path, urlQuery, sent);
     }
 
-    /** Writes the body of an answer of status 200 to {@code to}; any answer is one. */
+    /**
+     * Streams the response body to {@code to} if the status is 200. Returns the response regardless
+     * of its status.
+     */
     Response download(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
         return exchange(
                 trouble, "GET", path, urlQuery, (from, target) -> from.download(target, to));
     }
 
-    /** Writes a body as it comes, until the agent ends it. */
+    /**
+     * Streams the response body to {@code to} until the agent closes it. Fails unless the status is
+     * 200.
+     */
     Response follow(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
         Exchange followed = (from, target) -> from.follow(target, to);
         return ok(trouble, exchange(trouble, "GET", path, urlQuery, followed));
     }
 
-    /** Sends a file; whatever is answered but 200 is a failure. */
+    /** Uploads a file with PUT, and fails unless the status is 200. */
     Response upload(String trouble, String path, Path file) {
         Exchange uploaded = (to, target) -> to.upload(target, file);
         return ok(trouble, exchange(trouble, "PUT", path, new UrlQuery(), uploaded));
@@ -267,7 +276,7 @@ final class AgentConnection implements AutoCloseable {
         }
     }
 
-    /** What the agent judges; empty when it can't tell. */
+    /** Returns the health summary, or an empty object if it is unavailable. */
     private JsonNode summary() {
         try {
             Response answer = client().get("/v1/health/summary", JUDGED);
@@ -277,23 +286,25 @@ final class AgentConnection implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException | UncheckedIOException e) {
-            // The command's own request tells what is wrong.
+            // The summary only provides hints. The command reports the failure of its own request.
         }
         return Json.mapper().createObjectNode();
     }
 
-    /** Tells, after an empty answer, if the token may be the reason. */
+    /** Prints a warning if ACL filtering may be the reason for an empty result. */
     void explainNothing() {
         if (!summary().path("Complete").asBoolean(true)) {
-            terminal.complain("Your token may not see everything" + hint());
+            terminal.complain("Results may be filtered by ACLs" + hint());
         }
     }
 
     private String hint() {
-        return isAnonymous ? " (none was sent): set CONSUL_HTTP_TOKEN, or use -token" : "";
+        return isAnonymous ? " (no token was sent): set CONSUL_HTTP_TOKEN or use -token" : "";
     }
 
-    /** The same answer, or the failure that it stands for, with what to do. */
+    /**
+     * Returns the response if its status is 200. Otherwise fails, with advice for common errors.
+     */
     Response ok(String trouble, Response answer) {
         if (answer.status() != 200) {
             throw new CommandException(
@@ -305,20 +316,21 @@ final class AgentConnection implements AutoCloseable {
 
     private String advice(Response refusal) {
         if (refusal.text().contains("ACL not found")) {
-            return "\nNo token has this secret: it was deleted, or has expired";
+            return "\nThe token does not exist. It may have been deleted or may have expired.";
         }
         if (refusal.text().contains("reset index")) {
-            return "\nIs the first token lost? Write this index into acl-bootstrap-reset in the leader's data directory";
+            return "\nIf the bootstrap token is lost, write the reset index to the file "
+                    + "acl-bootstrap-reset in the leader's data directory and try again.";
         }
         if (refusal.status() == 403 && isAnonymous) {
-            return "\nYour token may not do this" + hint();
+            return "\nThis request requires an ACL token" + hint();
         }
         return refusal.text().contains("No cluster leader")
                 ? ("\n" + summary().path("Message").asText()).stripTrailing()
                 : "";
     }
 
-    /** The reason why there is no answer, with the text of Go's net package. */
+    /** Describes a network failure with the text that Go's net package uses. */
     static String reason(IOException trouble, URI agent) {
         if (agent.getScheme().equals("unix") && trouble instanceof ConnectException) {
             return String.valueOf(trouble.getMessage());

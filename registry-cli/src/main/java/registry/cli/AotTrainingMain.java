@@ -1,12 +1,10 @@
 package registry.cli;
 
-/** Runs frequent commands in one JVM, which then writes the start-up cache of the commands. */
+/** Runs common commands in one JVM, which then writes the AOT cache that speeds up CLI startup. */
 final class AotTrainingMain {
     private AotTrainingMain() {}
 
-    /**
-     * @param lines a command each, its words parted by blanks
-     */
+    /** Runs each argument as a command line whose words are separated by spaces. */
     public static void main(String[] lines) {
         for (String line : lines) {
             Main.run(line.split(" ", -1));

@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/** {@code registry catalog}. */
+/** The {@code registry catalog} subcommands. */
 final class CatalogCommands {
     private static final int SHORT_ID = 8;
 

@@ -24,14 +24,14 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * A certificate authority, and what it signs. The JDK's keytool writes the certificates. Keys are
- * of the curve P-256.
+ * A certificate authority (CA) that issues certificates with P-256 keys by running the JDK's
+ * keytool.
  *
- * @param own its certificate and key
- * @param directory where keytool's key store is while a certificate is made
+ * @param keyEntry the CA's certificate and private key
+ * @param directory the directory for keytool's temporary key store
  */
 record CertificateAuthority(PrivateKeyEntry own, Path directory) {
-    /** Makes a new one, which signs itself. */
+    /** Creates a self-signed CA. */
     static CertificateAuthority create(Path directory, Duration validity)
             throws GeneralSecurityException, IOException, InterruptedException {
         var number = new BigInteger(127, new SecureRandom());
@@ -47,9 +47,9 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
     }
 
     /**
-     * Reads what {@link #create} made.
+     * Reads a CA from PEM files.
      *
-     * @throws IOException with a message for the user
+     * @throws IOException if a file cannot be read or is invalid, with a message for the user
      */
     static CertificateAuthority read(Path certificate, Path key, Path directory)
             throws GeneralSecurityException, IOException {
@@ -58,10 +58,11 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
     }
 
     /**
-     * Makes a certificate for these names, of which the first is the subject's, and its key.
+     * Issues a certificate and its private key.
      *
-     * @param addresses that the certificate is valid for, besides the names
-     * @param uses as keytool names them
+     * @param names the DNS names of the certificate; the first is also the subject's common name
+     * @param addresses the IP addresses of the certificate
+     * @param uses the extended key usages, in keytool's syntax
      */
     PrivateKeyEntry issue(
             List<String> names, List<String> addresses, String uses, Duration validity)
@@ -81,7 +82,8 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
                 "bc:critical=ca:false",
                 "ku:critical=digitalSignature,keyEncipherment",
                 "eku=" + uses,
-                // By its number: keytool refuses names with underscores, as datacenters have.
+                // Set subjectAltName by its OID, because keytool rejects DNS names with
+                // underscores, which datacenter names may contain.
                 "2.5.29.17=" + HexFormat.of().formatHex(der(0x30, alternatives.toByteArray())));
     }
 
@@ -100,9 +102,7 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
         return encoded.toByteArray();
     }
 
-    /**
-     * @param signer null: the certificate signs itself
-     */
+    /** Generates a key pair and a certificate, which is self-signed if {@code signer} is null. */
     private static PrivateKeyEntry make(
             Path directory,
             @Nullable PrivateKeyEntry signer,
@@ -114,7 +114,7 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
         var protection = new PasswordProtection(password.toCharArray());
         KeyStore store = KeyStore.getInstance("PKCS12");
         store.load(null, null);
-        // Nobody but its owner may read it.
+        // A temporary directory is accessible only to its owner, which protects the private keys.
         Path folder = Files.createTempDirectory(directory.toAbsolutePath(), ".keytool");
         Path file = folder.resolve("store");
         try {

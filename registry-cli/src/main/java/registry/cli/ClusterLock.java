@@ -1,21 +1,21 @@
 package registry.cli;
 
-/** A lock that processes of many machines share, as Consul's clients keep it in the KV store. */
+/** A distributed lock in the KV store, compatible with the locks of Consul's client libraries. */
 interface ClusterLock {
     /**
-     * Acquires the lock. Blocks while others hold it; an interrupt of a virtual thread ends that.
+     * Blocks until the lock is acquired. Interrupting a virtual thread cancels the wait.
      *
-     * @throws CommandException when the state of the lock is unknown, or the key is used for
-     *     something else
+     * @throws CommandException if the state of the lock is unknown or the key is used for another
+     *     purpose
      */
     void acquire() throws InterruptedException;
 
-    /** Returns when the lock is lost; only after {@link #acquire}. Blocks. */
+    /** Blocks until the lock is lost. Must be called after {@link #acquire}. */
     void awaitLoss() throws InterruptedException;
 
-    /** Lets go, in whatever state; the lock may have been lost before. */
+    /** Releases the lock. May be called even if the lock is not held. */
     void release();
 
-    /** Removes the lock's keys from the KV store; false when others use it. */
+    /** Deletes the lock's keys from the KV store. Returns false if other clients still use them. */
     boolean cleanUp();
 }

@@ -1,13 +1,15 @@
 package registry.cli;
 
-/** The end of a command: its message goes to the standard error, its code is the process's. */
+/**
+ * Ends a command with an exit code. The message, unless it is empty, is printed to standard error.
+ */
 final class CommandException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     private final int code;
     private final Usage usage;
 
-    /** Whether the usage is shown besides the message, and where. */
+    /** Whether and where usage information is printed with the message. */
     enum Usage {
         NOT_SHOWN,
         WITH_MESSAGE,
@@ -28,12 +30,15 @@ final class CommandException extends RuntimeException {
         this(message, code, Usage.NOT_SHOWN);
     }
 
-    /** Called wrongly: the usage follows the message. */
+    /** Returns an exception for invalid arguments. */
     static CommandException misuse(String message) {
         return new CommandException(message, 1, Usage.WITH_MESSAGE);
     }
 
-    /** Called wrongly: the usage goes to the standard output. */
+    /**
+     * Returns an exception for invalid arguments that prints the usage to standard output, as
+     * Consul does for some commands.
+     */
     static CommandException usageApart(String message) {
         return new CommandException(message, 1, Usage.ON_STANDARD_OUTPUT);
     }

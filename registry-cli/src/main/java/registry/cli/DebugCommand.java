@@ -14,8 +14,7 @@ import registry.common.client.UrlQuery;
 import registry.common.os.PrivateFiles;
 
 /**
- * {@code registry debug}: what one looks at when something is wrong with an agent, over a while, in
- * one file.
+ * The {@code registry debug} command, which captures diagnostic data from an agent into a zip file.
  */
 final class DebugCommand {
     private static final Duration LEAST_DURATION = Duration.ofSeconds(10);
@@ -31,7 +30,7 @@ final class DebugCommand {
                     "/v1/operator/raft/configuration",
                     "/v1/catalog/nodes");
 
-    /** Asked each interval. */
+    /** The endpoints that are captured at every interval. */
     private static final List<String> REPEATED =
             List.of("/v1/agent/metrics", "/v1/status/leader", "/debug/pprof/goroutine");
 
@@ -73,7 +72,10 @@ final class DebugCommand {
         return new CommandException("==> Capture validation failed: " + why);
     }
 
-    /** The answer whatever it is: that an agent does not give one is worth knowing, too. */
+    /**
+     * Adds the response of an endpoint to the archive. A failure is recorded in a {@code
+     * .failed.txt} entry.
+     */
     private static void capture(
             AgentConnection agent, String path, String folder, ZipOutputStream zip)
             throws IOException {

@@ -9,9 +9,9 @@ import java.util.HexFormat;
 import registry.api.json.Json;
 
 /**
- * Reads answers of agents. Jackson's parser needs {@link java.math.BigDecimal}, which computes the
- * 65,536th power of five when it is loaded: 50 ms of the 160 that a command takes. So only what is
- * rare is left to Jackson: fractions, numbers beyond 64 bits, and errors.
+ * A JSON parser for agent responses that starts faster than Jackson's. Jackson loads {@link
+ * java.math.BigDecimal}, whose initializer computes the 65,536th power of five and takes 50 ms of a
+ * command's 160 ms. Fractions, numbers beyond 64 bits and invalid input fall back to Jackson.
  */
 final class FastJsonParser {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
@@ -24,7 +24,7 @@ final class FastJsonParser {
         this.text = text;
     }
 
-    /** What {@link Json#tree} gives, errors included. */
+    /** Parses JSON with the same results and exceptions as {@link Json#tree}. */
     static JsonNode read(byte[] json) {
         var plain = new FastJsonParser(new String(json, StandardCharsets.UTF_8));
         try {
@@ -34,7 +34,7 @@ final class FastJsonParser {
                 return value;
             }
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-            // Jackson reads it, or says what is wrong.
+            // Fall back to Jackson, which either parses the input or reports the error.
         }
         return Json.tree(json);
     }
@@ -128,7 +128,10 @@ final class FastJsonParser {
         }
     }
 
-    /** Passes blanks, and the character behind them if it is this one. */
+    /**
+     * Skips whitespace, then consumes the next character if it is {@code c}. Returns whether it
+     * did.
+     */
     private boolean skip(char c) {
         skipBlanks();
         boolean found = text.charAt(at) == c;

@@ -5,17 +5,17 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Lets a command finish what it has begun when a signal comes: its thread is interrupted, and the
- * process ends when this is closed.
+ * Lets a command clean up when the process receives a termination signal. The command's thread is
+ * interrupted, and the JVM's exit is delayed until this object is closed.
  */
 final class GracefulShutdown implements AutoCloseable {
     private final CountDownLatch done = new CountDownLatch(1);
     private final Thread hook;
 
     /**
-     * For the thread that calls this.
+     * Installs a shutdown hook for the calling thread.
      *
-     * @param limit after which the process ends in any case
+     * @param timeout the maximum time by which the exit is delayed
      */
     GracefulShutdown(Duration limit) {
         Thread command = Thread.currentThread();
@@ -38,7 +38,7 @@ final class GracefulShutdown implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException e) {
-            // It runs already.
+            // The JVM is already shutting down.
         }
     }
 }

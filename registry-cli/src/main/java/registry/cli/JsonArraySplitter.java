@@ -4,7 +4,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.util.function.Consumer;
 
-/** Takes the JSON of a list of objects that is too long for memory, and hands out each object. */
+/**
+ * Splits a streamed JSON array of objects into its elements, so that the array need not fit in
+ * memory.
+ */
 final class JsonArraySplitter extends OutputStream {
     private final Consumer<byte[]> each;
     private final ByteArrayOutputStream element = new ByteArrayOutputStream();
@@ -12,9 +15,7 @@ final class JsonArraySplitter extends OutputStream {
     private boolean inString;
     private boolean escaped;
 
-    /**
-     * @param each takes an element as JSON
-     */
+    /** Creates a splitter that passes the JSON of each element to {@code consumer}. */
     JsonArraySplitter(Consumer<byte[]> each) {
         this.each = each;
     }

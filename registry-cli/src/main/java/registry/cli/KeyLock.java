@@ -4,12 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import registry.common.client.UrlQuery;
 
-/** A lock with one holder: the session of its key. */
+/** An exclusive lock, held by the session that has acquired its key. */
 record KeyLock(LockSession session, String path) implements ClusterLock {
-    /** The flag by which Consul's clients recognise such a key: 0x2ddccbc058a50c18. */
+    /** The KV flags value by which Consul clients recognize a lock key: 0x2ddccbc058a50c18. */
     static final String FLAGS = "3304740253564472344";
 
-    /** How often to look while a lock-delay is on. */
+    /** The polling interval while a lock-delay is in effect. */
     private static final Duration DELAYED = Duration.ofSeconds(1);
 
     @Override
@@ -33,8 +33,8 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             if (session.hasEnded()) {
                 throw new CommandException("session ended while waiting");
             }
-            // Another client acquired it first, or the lock-delay is running, whose end wakes no
-            // blocking query.
+            // Another client acquired the lock first, or a lock-delay is in effect. Poll, because
+            // the end of a lock-delay does not wake blocking queries.
             index = 0;
             Thread.sleep(DELAYED);
         }

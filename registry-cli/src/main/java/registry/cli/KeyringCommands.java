@@ -9,7 +9,10 @@ import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/** {@code registry keygen} and {@code registry keyring}: the keys that gossip is encrypted with. */
+/**
+ * The {@code registry keygen} and {@code registry keyring} commands, which manage gossip encryption
+ * keys.
+ */
 final class KeyringCommands {
     private static final int KEY_BYTES = 32;
     private static final String PATH = "/v1/operator/keyring";
@@ -21,7 +24,7 @@ final class KeyringCommands {
 
     private KeyringCommands() {}
 
-    /** The HTTP method of a change, and the line printed while it runs. */
+    /** A keyring operation: its flag, its HTTP method and the message printed when it starts. */
     private record Change(String flag, String method, String notice) {}
 
     static void keygen(Flags flags, Terminal terminal, AgentConnection agent) {

@@ -21,7 +21,7 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
-/** {@code registry kv}. */
+/** The {@code registry kv} subcommands. */
 final class KvCommands {
     private static final String READ_FAILED = "Error querying Consul agent";
 
@@ -68,7 +68,7 @@ final class KvCommands {
         } else if (flags.isOn("base64")) {
             terminal.say(text(found.path(0), flags));
         } else {
-            // The bytes as they are: a value need not be text.
+            // Write the raw bytes, because the value may be binary.
             terminal.out().writeBytes(value(found.path(0)));
             terminal.say("");
         }
@@ -200,7 +200,7 @@ final class KvCommands {
             writeAll(flags, terminal, agent, () -> Terminal.open(argument));
             return;
         }
-        // It is read twice, and may be larger than memory.
+        // Copy the input to a file, because it is read twice and may not fit in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
             Files.copy(terminal.in(), copy, StandardCopyOption.REPLACE_EXISTING);
@@ -210,12 +210,15 @@ final class KvCommands {
         }
     }
 
-    /** Opens what is to be imported. */
+    /** The input of an import, which can be opened more than once. */
     private interface Source {
         InputStream open() throws IOException;
     }
 
-    /** Writes nothing unless all of it can be read. */
+    /**
+     * Imports in two passes: the first validates the whole input, and the second writes the
+     * entries.
+     */
     private static void writeAll(
             Flags flags, Terminal terminal, AgentConnection agent, Source source)
             throws IOException {
@@ -255,7 +258,9 @@ final class KvCommands {
     }
 
     /**
-     * A member of a pair as {@code kv export} or {@code /v1/kv/?recurse} writes it; "" if absent.
+     * Returns a field of an entry, or "" if it is missing. The name is case-insensitive so that
+     * both the output of {@code kv export} and the response of {@code /v1/kv/?recurse} can be
+     * imported.
      */
     private static String member(JsonNode entry, String name) {
         return entry.propertyStream()
@@ -265,7 +270,7 @@ final class KvCommands {
                 .orElse("");
     }
 
-    /** Reads pair by pair what may be too much for memory. */
+    /** Streams the entries under a prefix, which may not fit in memory together. */
     private static void each(AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
         Response answer =
                 agent.download(
@@ -278,7 +283,7 @@ final class KvCommands {
         }
     }
 
-    /** The pairs or keys that a read finds; empty when there are none. */
+    /** Returns the entries or keys that match a query, or an empty array if there are none. */
     static JsonNode find(AgentConnection agent, String key, UrlQuery urlQuery) {
         Response answer = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
         return answer.status() == 404
@@ -286,12 +291,12 @@ final class KvCommands {
                 : FastJsonParser.read(agent.ok(READ_FAILED, answer).body());
     }
 
-    /** A key as it is typed, without the slash that no key starts with. */
+    /** Removes the leading slash, if any, from a key given by the user. */
     static String key(String typed) {
         return typed.startsWith("/") ? typed.substring(1) : typed;
     }
 
-    /** A prefix with a slash at its end; the empty one stays. */
+    /** Appends a slash to a prefix unless it is empty or already ends with one. */
     static String folder(String prefix) {
         return prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
     }
@@ -300,7 +305,7 @@ final class KvCommands {
         return UrlQuery.path("/v1/kv/", key);
     }
 
-    /** The bytes of a pair; none for null. */
+    /** Returns the decoded value of an entry. A null value is returned as an empty array. */
     static byte[] value(JsonNode pair) {
         return Base64.getDecoder().decode(pair.path("Value").asText(""));
     }

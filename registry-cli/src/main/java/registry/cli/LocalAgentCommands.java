@@ -8,7 +8,10 @@ import registry.api.HealthCheck;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/** Commands on the agent that is asked. */
+/**
+ * The {@code info}, {@code reload}, {@code monitor} and {@code maint} commands, which act on a
+ * single agent.
+ */
 final class LocalAgentCommands {
     private LocalAgentCommands() {}
 
@@ -40,7 +43,7 @@ final class LocalAgentCommands {
                 new UrlQuery()
                         .add("loglevel", flags.get("log-level", "INFO"))
                         .addIf(flags.isOn("log-json"), "logjson", "");
-        // Shows each line at once.
+        // Flush automatically so that each log line appears immediately.
         var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
         agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
         terminal.complain(

@@ -16,21 +16,28 @@ import registry.agent.watch.ScriptWatchHandler;
 import registry.common.cli.Flags;
 import registry.common.os.HostEnvironment;
 
-/** {@code registry lock}: runs a program while it has a lock. Source: Consul 1.9.8. */
+/**
+ * The {@code registry lock} command, which runs a child process while holding a lock. The behavior
+ * follows Consul 1.9.8.
+ */
 final class LockCommand {
-    /** The key below the prefix. */
+    /** The name of the lock key under the prefix. */
     static final String LOCK = ".lock";
 
     private static final int CHILD_FAILED = 2;
     private static final String LOST = "Lock lost, killing child";
     private static final String IN_DOUBT =
-            "The session was not renewed for %d s and others may get the lock, killing child"
+            ("The session was not renewed for %d s and another client may acquire "
+                            + "the lock, killing child")
                     .formatted(LockSession.SAFE.toSeconds());
 
-    /** Why the program has to end before it is done; null while it need not. */
+    /** The reason for terminating the child early, or null if there is none. */
     private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
 
-    /** A free lock is acquired even if the wait for others is shorter than a call. */
+    /**
+     * The lower bound of {@code -timeout}, so that a free lock is acquired even if the timeout is
+     * shorter than a request.
+     */
     private static final Duration ONE_TRY = Duration.ofSeconds(1);
 
     private static final Duration ENDLESS = Duration.ofNanos(Long.MAX_VALUE);
@@ -38,7 +45,7 @@ final class LockCommand {
     private final Terminal terminal;
     private final boolean verbose;
 
-    /** Its interrupt ends the program. */
+    /** The thread that runs the command. Interrupting it terminates the child. */
     private final Thread command = Thread.currentThread();
 
     private LockCommand(Terminal terminal, boolean verbose) {
@@ -122,21 +129,22 @@ final class LockCommand {
             thread.join();
             cleanUpQuietly(lock);
             throw new CommandException(
-                    "Shutdown triggered or timeout during lock acquisition\nWho holds it: registry session list");
+                    "Shutdown triggered or timeout during lock acquisition\nTo see the "
+                            + "current holder, run: registry session list");
         }
     }
 
-    /** What a contender has written; the end of its session would leave it behind. */
+    /** Removes the keys written during a failed acquisition, which would outlive the session. */
     private static void cleanUpQuietly(ClusterLock lock) {
         try {
             lock.release();
             lock.cleanUp();
         } catch (CommandException e) {
-            // The reason for the end was printed already.
+            // The caller reports the original failure instead.
         }
     }
 
-    /** 0, or 2 when the child has failed. */
+    /** Runs the child while monitoring the lock. Returns 2 if the child fails, and otherwise 0. */
     private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
             throws InterruptedException {
         say("Starting handler");
@@ -155,7 +163,7 @@ final class LockCommand {
             if (status == 0) {
                 return 0;
             }
-            // The JVM returns 128 plus the signal for a program that a signal has ended.
+            // For a process killed by a signal, the JVM reports 128 plus the signal number.
             terminal.complain("Error running handler: exit status " + status);
             return CHILD_FAILED;
         } catch (InterruptedException e) {
@@ -173,12 +181,15 @@ final class LockCommand {
         }
     }
 
-    /** Waits until a call returns. */
+    /** A blocking call that can be interrupted. */
     private interface Wait {
         void run() throws InterruptedException;
     }
 
-    /** Ends the program after a wait, on a thread whose interrupt ends the wait. */
+    /**
+     * Starts a thread that terminates the child when {@code wait} returns. Interrupting the thread
+     * cancels it.
+     */
     private Thread endAfter(Wait wait, String why) {
         return Thread.startVirtualThread(() -> {
             try {
@@ -187,7 +198,7 @@ final class LockCommand {
                     command.interrupt();
                 }
             } catch (InterruptedException e) {
-                // The lock is given back.
+                // The child has exited, so monitoring is no longer needed.
             }
         });
     }
@@ -203,7 +214,9 @@ final class LockCommand {
         child.waitFor();
     }
 
-    /** A shell's children don't end with it. */
+    /**
+     * Returns the child and its descendants, because killing a shell does not kill its children.
+     */
     private static Stream<ProcessHandle> everyone(Process child) {
         return Stream.concat(child.descendants(), Stream.of(child.toHandle()));
     }

@@ -11,20 +11,26 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
-/** The session that holds a lock, renewed until it is closed. */
+/** The session that holds a lock. It is renewed in the background until it is closed. */
 final class LockSession implements AutoCloseable {
-    /** Also the servers' lock-delay, which begins when they think that this node has failed. */
+    /**
+     * The session's TTL. It equals the default lock-delay, which starts when the servers consider
+     * this node failed.
+     */
     private static final Duration TTL = Duration.ofSeconds(15);
 
     private static final Duration RENEWAL = Duration.ofSeconds(3);
 
-    /** What the program of a lock has to end in, before it is killed. */
+    /** The time between SIGTERM and SIGKILL when the child process is terminated. */
     static final Duration GRACE = Duration.ofSeconds(5);
 
-    /** Without a renewal for so long the holder has to end, to have ended after the TTL. */
+    /**
+     * The time without a successful renewal after which the child must be terminated so that it is
+     * gone before the TTL expires.
+     */
     static final Duration SAFE = TTL.minus(GRACE).minusSeconds(1);
 
-    /** How long one question is held; the answer to a lost lock does not wait for its end. */
+    /** The wait time of blocking queries. A query returns earlier when the lock changes. */
     private static final String WAIT = "15s";
 
     private static final Duration PAUSE = Duration.ofSeconds(1);
@@ -35,7 +41,7 @@ final class LockSession implements AutoCloseable {
     private final Thread renewal;
     private volatile boolean ended;
 
-    /** When the last renewal that succeeded was begun. */
+    /** The {@link System#nanoTime} at which the last successful renewal was sent. */
     private volatile long renewed;
 
     private LockSession(AgentConnection agent, String id, long retries, long begun) {
@@ -47,9 +53,12 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * @param retries how often in a row a held lock is asked about without an answer, before it
-     *     counts as lost
-     * @param ofNode whether it ends with its node. Only locks of one holder have a lock-delay then.
+     * Creates a session and starts renewing it.
+     *
+     * @param retries the number of consecutive failed reads to retry before a held lock is
+     *     considered lost
+     * @param bindToNode whether the session is invalidated when its node fails; only exclusive
+     *     locks are then protected by a lock-delay
      */
     static LockSession begin(AgentConnection agent, String name, long retries, boolean ofNode) {
         long begun = System.nanoTime();
@@ -68,7 +77,7 @@ final class LockSession implements AutoCloseable {
         return id;
     }
 
-    /** Whether the servers have reported that the session has ended. */
+    /** Returns whether the session was closed or the servers reported that it no longer exists. */
     boolean hasEnded() {
         return ended;
     }
@@ -89,7 +98,9 @@ final class LockSession implements AutoCloseable {
         }
     }
 
-    /** Returns when the session was not renewed for so long that others may soon have the lock. */
+    /**
+     * Blocks until renewals have failed for so long that another client may soon acquire the lock.
+     */
     void awaitDoubt() throws InterruptedException {
         long left = SAFE.toNanos();
         while (left > 0) {
@@ -98,7 +109,10 @@ final class LockSession implements AutoCloseable {
         }
     }
 
-    /** Null when the agent doesn't answer: the session may live on, so it is tried again. */
+    /**
+     * Sends a session request. Returns null if the agent does not respond, in which case the
+     * session may still be valid.
+     */
     private @Nullable Response tryToSend(String verb) {
         try {
             String path = "/v1/session/" + verb + "/" + id;
@@ -108,9 +122,9 @@ final class LockSession implements AutoCloseable {
         }
     }
 
-    // What locks do with keys.
+    // KV operations used by the lock implementations.
 
-    /** Pairs below a prefix, or of one key; {@code index} 0 asks for now. */
+    /** The result of a KV read: the index for the next blocking query, and the entries. */
     record Pairs(long index, JsonNode list) {}
 
     Pairs read(String path, boolean recurse, long index) {
@@ -128,16 +142,18 @@ final class LockSession implements AutoCloseable {
         return new Pairs(answer.index().orElse(0), Json.tree(answer.body()));
     }
 
-    /** Looks whether a lock is held. */
+    /** A query that checks whether the lock is still held. */
     interface Look {
         /**
-         * @param index asks for the first state after it; 0 for the present one
-         * @return the index to continue from; negative when the lock is lost
+         * Reads the state of the lock.
+         *
+         * @param index the index to block on, or 0 to read the current state
+         * @return the index for the next query, or a negative value if the lock is lost
          */
         long from(long index);
     }
 
-    /** Returns when the lock is lost, or no agent answers any more. */
+    /** Blocks until the lock is lost or the retries are exhausted. */
     void whileHeld(Look look) throws InterruptedException {
         long index = 0;
         long left = retries;
@@ -158,7 +174,7 @@ final class LockSession implements AutoCloseable {
         }
     }
 
-    /** Whether the write was done: false when its condition did not hold. */
+    /** Writes a key. Returns false if the condition of the write was not met. */
     boolean write(String path, UrlQuery urlQuery, byte[] value) {
         return agent.call("failed to write lock", "PUT", path, urlQuery, value)
                 .text()
@@ -175,7 +191,7 @@ final class LockSession implements AutoCloseable {
         return pair.path("Flags").bigIntegerValue().toString().equals(flags);
     }
 
-    /** Ends the session; whatever goes wrong, its TTL does it. */
+    /** Destroys the session. If the request fails, the session expires after its TTL. */
     @Override
     public void close() {
         ended = true;

@@ -28,11 +28,14 @@ public final class Main {
     private static final Set<String> HELP = Set.of("-h", "-help", "--help");
     private static final Set<String> VERSION = Set.of("-v", "-version", "--version");
 
-    /** Commands that take options behind their arguments, too: none of these can be an argument. */
+    /**
+     * The commands that also accept flags after their arguments, which cannot be mistaken for
+     * flags.
+     */
     private static final Pattern LENIENT =
             Pattern.compile("catalog .*|checks history|members|status|why");
 
-    // What people look for first comes first; other commands are for operators.
+    // The sections of the top-level help. All other commands are listed as operator commands.
     private static final List<String> LOOK =
             List.of("catalog", "checks", "info", "members", "monitor", "status", "why");
     private static final List<String> CHANGE =
@@ -43,13 +46,13 @@ public final class Main {
     static final CommandSpecs COMMANDS =
             new CommandSpecs(Main.class).with("+settings", AgentFlags::options);
 
-    /** What a command does. It ends with 0 unless it throws. */
+    /** The implementation of a command. The exit code is 0 unless it throws. */
     interface Action {
         void run(Flags flags, Terminal terminal, AgentConnection agent)
                 throws IOException, GeneralSecurityException, InterruptedException;
     }
 
-    /** What the commands of {@code commands.txt} do. */
+    /** The implementation of each command in {@code commands.txt}, by name. */
     static final Map<String, Action> ACTIONS = new HashMap<>();
 
     static {
@@ -125,10 +128,11 @@ public final class Main {
     }
 
     /**
-     * A command on a feature that is not here: it shows the agent's answer, a refusal or names.
+     * Returns a command for a Consul feature that is not supported. It sends the request anyway,
+     * and prints the agent's error or the names in the response.
      *
-     * @param required an option without which the command does not run; empty for none
-     * @param path of a request; the option's value follows behind a slash
+     * @param required the name of a required flag, or "" if there is none
+     * @param path the API path; if it ends with a slash, the value of the required flag is appended
      */
     private static Action ask(String required, String trouble, String method, String path) {
         return (flags, terminal, agent) -> {
@@ -148,7 +152,9 @@ public final class Main {
     private final String program;
 
     /**
-     * @param program what the usage calls it: consul when called so
+     * Creates the CLI.
+     *
+     * @param program the name shown in help texts, which is "consul" when invoked through that link
      */
     Main(Terminal terminal, String program) {
         this.terminal = terminal;
@@ -159,13 +165,15 @@ public final class Main {
         HostEnvironment.setProcessName(Main.class);
         if (words.length > 0 && words[0].equals("agent")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
-                // A virtual thread that compresses a large answer must not hold up all others.
+                // With a single carrier thread, compressing a large response would block all other
+                // virtual threads.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
         }
         int code = run(words);
-        // An exit looks for a logger in all jars, which takes longer than asking an agent.
+        // Avoid System.exit if possible. It searches all jars for a logger, which takes longer
+        // than a request to the agent.
         if (code != 0 || Thread.activeCount() > 1) {
             System.exit(code);
         }
@@ -181,7 +189,7 @@ public final class Main {
         return code;
     }
 
-    /** Runs the subcommand of {@code words} and returns the exit code. */
+    /** Runs the subcommand named by {@code args} and returns the exit code. */
     int run(List<String> words) {
         String first = words.isEmpty() ? "" : words.getFirst();
         if (HELP.contains(first)) {
@@ -224,7 +232,9 @@ public final class Main {
     private int runGroup(String group, List<String> words) {
         if (group.equals("snapshot") && !words.isEmpty() && words.getFirst().equals("agent")) {
             terminal.complain(
-                    "There is no command \"snapshot agent\": run \"%s snapshot save FILE\" from cron, or set snapshot_agent in the configuration of the servers."
+                    ("The \"snapshot agent\" command is not supported. Run \"%s snapshot "
+                                    + "save FILE\" from cron, or set snapshot_agent in the server "
+                                    + "configuration.")
                             .formatted(program));
             return 1;
         }
@@ -271,7 +281,9 @@ public final class Main {
             terminal.complain("Error: " + DurableFiles.explain(e));
             return 1;
         } catch (OutOfMemoryError e) {
-            terminal.complain("Error: the answer is too large for this command, ask for less");
+            terminal.complain(
+                    "Error: the response does not fit in memory. Narrow the query, for "
+                            + "example with a longer prefix or a filter.");
             return 1;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -14,7 +14,7 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.IpAddresses;
 
-/** Commands on the members of the cluster. */
+/** The commands for cluster membership and user events. */
 final class MemberCommands {
     private static final String ALL_SEGMENTS = "_all";
     private static final int NONE_MATCHES = 2;
@@ -181,8 +181,8 @@ final class MemberCommands {
     }
 
     /**
-     * Agents do not run commands that others send, as with Consul's defaults. So no node ever
-     * acknowledges.
+     * Reports that no node ran the command. Remote execution is always disabled, as it is by
+     * default in Consul.
      */
     static void exec(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {

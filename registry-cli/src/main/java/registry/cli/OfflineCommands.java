@@ -13,13 +13,16 @@ import registry.agent.config.ConfigSources;
 import registry.agent.config.LoadedConfig;
 import registry.common.cli.Flags;
 
-/** {@code registry agent}, and what needs no agent to answer. */
+/**
+ * The {@code agent}, {@code validate} and {@code version} commands, which do not connect to an
+ * agent.
+ */
 final class OfflineCommands {
     private static final String FIRST_WORDS = "Consul v";
 
     private OfflineCommands() {}
 
-    /** Runs an agent whose flags are a source of its configuration. */
+    /** Runs an agent until it stops. */
     static void run(Flags flags, Terminal terminal, AgentConnection agent) {
         if (!flags.arguments().isEmpty()) {
             throw new CommandException(
@@ -45,7 +48,7 @@ final class OfflineCommands {
                 AgentFlags.settings(flags.given()));
     }
 
-    /** Would an agent start with these files? */
+    /** Checks whether an agent would start with the given configuration files. */
     static void validate(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {
             throw new CommandException("Must specify at least one config file or directory");
@@ -74,9 +77,9 @@ final class OfflineCommands {
     private static void report(Flags flags, Terminal terminal) {
         ConfigLoader.Report report =
                 ConfigLoader.report(flags.arguments(), flags.get("config-format"));
-        say(terminal, "Refused, the agent does not start with it:", report.refused());
-        say(terminal, "Without effect, and other warnings:", report.warnings());
-        say(terminal, "Honoured:", report.honoured());
+        say(terminal, "Rejected (the agent will not start):", report.refused());
+        say(terminal, "Ignored settings and other warnings:", report.warnings());
+        say(terminal, "Supported:", report.honoured());
         if (!report.refused().isEmpty()) {
             throw new CommandException("");
         }
@@ -90,8 +93,8 @@ final class OfflineCommands {
     }
 
     /**
-     * Tells which Consul we are compatible with, in Consul's own form; scripts parse it. The
-     * launcher answers this by itself where it can.
+     * Prints the compatible Consul version in Consul's format, which scripts parse. Without flags,
+     * the launcher script prints it without starting a JVM.
      */
     static void version(Flags flags, Terminal terminal, AgentConnection agent) {
         switch (flags.get("format", "pretty")) {

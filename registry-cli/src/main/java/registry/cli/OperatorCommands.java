@@ -10,7 +10,7 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
-/** {@code registry operator}. */
+/** The {@code registry operator} subcommands. */
 final class OperatorCommands {
     static final String AUTOPILOT = "/v1/operator/autopilot/configuration";
     static final String AUTOPILOT_STATE = "/v1/operator/autopilot/state";
@@ -40,7 +40,7 @@ final class OperatorCommands {
                 });
     }
 
-    /** Changes what is given and keeps the rest. */
+    /** Updates the Autopilot settings given by flags and preserves the others. */
     static void changeAutopilot(Flags flags, Terminal terminal, AgentConnection agent) {
         var config =
                 (ObjectNode) agent.getJson("Error querying Autopilot configuration", AUTOPILOT);
@@ -50,7 +50,7 @@ final class OperatorCommands {
                 case BOOLEAN -> config.put(member, flags.isOn(flag));
                 case NUMBER -> config.put(member, flags.number(flag, 0, 0));
                 case STRING -> config.put(member, flags.get(flag));
-                default -> {} // No setting, as the address of the agent.
+                default -> {} // The flag is not an Autopilot setting, for example -http-addr.
             }
         }
         var urlQuery = new UrlQuery().add("cas", config.path("ModifyIndex").asText());
@@ -68,7 +68,7 @@ final class OperatorCommands {
         terminal.say("Configuration updated!");
     }
 
-    /** The member of the configuration that a flag sets: MinQuorum for min-quorum. */
+    /** Returns the configuration field that a flag sets, such as MinQuorum for min-quorum. */
     private static String member(String flag) {
         return Pattern.compile("(?:^|-)(.)")
                 .matcher(flag)
@@ -111,7 +111,7 @@ final class OperatorCommands {
                 });
     }
 
-    /** A line for each member; its label is its name with blanks between the words. */
+    /** Prints one line per label. The field name is the label without spaces. */
     private static void sayMembers(
             Terminal terminal, String format, JsonNode object, String... labels) {
         for (String label : labels) {
@@ -125,7 +125,7 @@ final class OperatorCommands {
                 agent.getJson(
                         "Error getting peers: Failed to retrieve raft configuration",
                         "/v1/operator/raft/configuration");
-        // Without a leader nothing is known of the servers' logs.
+        // Log indexes are only available while there is a leader, so this request may fail.
         Response answer =
                 agent.send(
                         "Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);

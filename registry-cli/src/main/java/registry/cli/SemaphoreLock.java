@@ -10,14 +10,14 @@ import registry.api.json.Json;
 import registry.common.client.UrlQuery;
 
 /**
- * A lock with several holders. Each contender has a key of its own below the prefix. The key {@code
- * .lock} lists the holders and is written by compare-and-set. A holder whose contender key is gone
- * does not count.
+ * A lock with a limited number of holders. Each contender acquires a key named after its session
+ * under the prefix. The {@code .lock} key lists the holders and is updated with check-and-set. A
+ * holder whose contender key is gone is ignored.
  *
- * @param prefix ends with a slash
+ * @param prefix the KV prefix, ending with a slash
  */
 record SemaphoreLock(LockSession session, String prefix, int limit) implements ClusterLock {
-    /** The flag by which Consul's clients recognise such keys: 0xe0f69a2baa414de0. */
+    /** The KV flags value by which Consul clients recognize semaphore keys: 0xe0f69a2baa414de0. */
     static final String FLAGS = "16210313421097356768";
 
     private String lockPath() {
@@ -29,10 +29,10 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     }
 
     /**
-     * What is below the prefix.
+     * The state of the semaphore in the KV store.
      *
-     * @param lockIndex the ModifyIndex of the list of holders; 0 when there is none
-     * @param holders those that are contenders still
+     * @param lockIndex the ModifyIndex of the {@code .lock} key, or 0 if it does not exist
+     * @param holders the listed holders that still have a contender key
      */
     private record View(long index, long lockIndex, Set<String> holders, Set<String> contenders) {}
 

@@ -15,7 +15,7 @@ import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/** {@code registry services}. */
+/** The {@code registry services} subcommands. */
 final class ServicesCommands {
     private static final ObjectMapper GIVEN_ONLY =
             Json.mapper().copy().setDefaultPropertyInclusion(JsonInclude.Include.NON_EMPTY);

@@ -8,7 +8,7 @@ import java.util.Map;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/** {@code registry session}: who holds which lock, and an end to it. Consul has no such command. */
+/** The {@code registry session} subcommands, which Consul does not have. */
 final class SessionCommands {
     private SessionCommands() {}
 

@@ -31,7 +31,7 @@ import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 
-/** {@code registry snapshot}, but for its agent, and {@code registry import}. */
+/** The {@code registry snapshot} subcommands and {@code registry import}. */
 final class SnapshotCommands {
     private static final String SAVE_FAILED = "Error saving snapshot";
     private static final String RESTORE_FAILED = "Error restoring snapshot";
@@ -99,9 +99,9 @@ final class SnapshotCommands {
     }
 
     /**
-     * Restores an archive, or the state in the data directory of a Consul server.
+     * Restores a snapshot archive or the data directory of a Consul server.
      *
-     * @return what was taken of a Consul's state; empty for an archive of this program
+     * @return the import report for Consul data, or "" for a registry snapshot
      */
     private static String restore(AgentConnection agent, Path from, Flags flags) {
         return Files.isDirectory(from)
@@ -114,7 +114,7 @@ final class SnapshotCommands {
         try {
             if (!ConsulState.isAt(directory)) {
                 throw new CommandException(
-                        "%s: no Consul server has run in the directory %s"
+                        "%s: %s is not the data directory of a Consul server"
                                 .formatted(RESTORE_FAILED, directory));
             }
             ConsulState.Imported imported = ConsulState.open(directory).convert(datacenter);
@@ -125,7 +125,10 @@ final class SnapshotCommands {
         }
     }
 
-    /** A server's own snapshot holds more than users' archives do, in another frame. */
+    /**
+     * Converts a server's internal Raft snapshot, which has a different format and additional data,
+     * to a snapshot archive.
+     */
     private static void convert(Path own, OutputStream out) throws IOException {
         State state;
         try (InputStream in = SnapshotFile.openVerified(own)) {
@@ -174,7 +177,7 @@ final class SnapshotCommands {
         List<StateCodec.Size> sizes;
         try {
             if (ConsulState.isAt(file)) {
-                // Of a data directory, index and term are those of the last entry of its log.
+                // For a data directory, the index and term are those of the last log entry.
                 ConsulState state = ConsulState.open(file);
                 SnapshotMeta meta = state.meta();
                 sizes = state.sizes();
@@ -232,7 +235,7 @@ final class SnapshotCommands {
                 .row("Version", Integer.toString(version));
     }
 
-    /** As Consul writes sizes. */
+    /** Formats a size as Consul does, such as 1.5KB. */
     private static String size(long bytes) {
         if (bytes < 1024) {
             return bytes + "B";
@@ -249,7 +252,7 @@ final class SnapshotCommands {
         return String.format(Locale.ROOT, "%.1f%s", value, unit).replace(".0", "");
     }
 
-    /** The one argument of the commands on files. */
+    /** Returns the required FILE argument. */
     private static Path file(Flags flags) {
         if (flags.arguments().isEmpty()) {
             throw new CommandException("Missing FILE argument");
@@ -267,14 +270,14 @@ final class SnapshotCommands {
         return file;
     }
 
-    /** {@code registry import}: takes over what a Consul has saved. Consul has no such command. */
+    /** Runs {@code registry import}, which imports a Consul snapshot or data directory. */
     static void importAll(Flags flags, Terminal terminal, AgentConnection agent)
             throws IOException {
         Path path = existing(flags);
         boolean hasState = ConsulState.isAt(path);
         if (!hasState && !ConsulAgentStateReader.areIn(path)) {
             throw new CommandException(
-                    "%s: no Consul has saved anything in %s".formatted(IMPORT_FAILED, path));
+                    "%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
         }
         if (hasState) {
             terminal.say(restore(agent, path, flags));
@@ -283,7 +286,7 @@ final class SnapshotCommands {
             ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());
             register(terminal, agent, "service", files.services());
             register(terminal, agent, "check", files.checks());
-            files.unreadable().forEach(file -> terminal.complain("Left out: " + file));
+            files.unreadable().forEach(file -> terminal.complain("Skipped: " + file));
         }
     }
 
@@ -296,7 +299,7 @@ final class SnapshotCommands {
                 registered++;
             } catch (CommandException e) {
                 terminal.complain(
-                        "Left out: %s %s: %s".formatted(kind, body.path("ID").asText(), e.text()));
+                        "Skipped: %s %s: %s".formatted(kind, body.path("ID").asText(), e.text()));
             }
         }
         terminal.say("Registered %ss: %d".formatted(kind, registered));

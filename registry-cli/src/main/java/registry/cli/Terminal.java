@@ -10,30 +10,30 @@ import java.util.Map;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
-/** What a command reads and writes: the process's own streams and environment, or a test's. */
+/** The standard streams and environment variables of a command. Tests substitute their own. */
 record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, String> environment) {
-    /** A variable, empty when it is not set. */
+    /** Returns an environment variable, or "" if it is not set. */
     String variable(String name) {
         return environment.getOrDefault(name, "");
     }
 
     /**
-     * A line on the standard output, ended as on every platform of Consul's. Line breaks and tabs
-     * in it stay; see {@link #printable} for the rest.
+     * Prints a line to standard output, terminated by LF on every platform as in Consul. Control
+     * characters other than newlines and tabs are replaced; see {@link #printable}.
      */
     void say(String line) {
         out.print(printable(line, "\n\t") + "\n");
         out.flush();
     }
 
-    /** JSON as the HTTP API has it, indented; what {@link #printable} would replace is escaped. */
+    /** Prints indented JSON to standard output, with control characters escaped. */
     void sayJson(Object value) {
         String json = new String(Json.writePretty(value), StandardCharsets.UTF_8).stripTrailing();
         out.print(escaped(json) + "\n");
         out.flush();
     }
 
-    /** The same JSON in ASCII where {@link #printable} would replace a character. */
+    /** Replaces the control characters in JSON, except newlines, with Unicode escapes. */
     static String escaped(String json) {
         var shown = new StringBuilder(json.length());
         json.chars()
@@ -46,10 +46,10 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
     }
 
     /**
-     * A text in which nothing moves the cursor, changes colours or the direction of writing: others
-     * decide what names and outputs are.
+     * Replaces control and format characters with question marks. Names and check output are
+     * untrusted, and could otherwise move the cursor or change the color or text direction.
      *
-     * @param kept control characters that may stay
+     * @param allowed the control characters to preserve
      */
     static String printable(String text, String kept) {
         return text.codePoints()
@@ -67,7 +67,10 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
         err.flush();
     }
 
-    /** Literal text, {@code -} for the standard input, {@code @file}. */
+    /**
+     * Returns the data for an argument: standard input for {@code -}, the contents of a file for
+     * {@code @FILE}, and otherwise the argument itself.
+     */
     byte[] data(String argument) throws IOException {
         if (argument.equals("-")) {
             return in.readAllBytes();
@@ -81,7 +84,7 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
         return new String(data(argument), StandardCharsets.UTF_8);
     }
 
-    /** Literal text or {@code @file}. */
+    /** Opens the file for {@code @FILE}, and otherwise returns the bytes of the argument itself. */
     static InputStream open(String argument) {
         if (!argument.startsWith("@")) {
             return new ByteArrayInputStream(argument.getBytes(StandardCharsets.UTF_8));

@@ -20,9 +20,9 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.HostEnvironment;
 
-/** An agent of {@code registry test-cluster}: a process that the test may kill and freeze. */
+/** An agent process of {@code registry test-cluster}, which a test may kill or suspend. */
 final class TestAgent {
-    /** Ports of an agent, one after the other: HTTP, DNS, gossip, server. */
+    /** The number of consecutive ports that an agent uses: HTTP, DNS, gossip and server RPC. */
     static final int PORTS = 4;
 
     private static final Duration READY = Duration.ofMinutes(3);
@@ -38,10 +38,11 @@ final class TestAgent {
     private Process process;
 
     /**
-     * Starts the agent, whose ports begin with {@code port}.
+     * Starts an agent.
      *
-     * @param servers how many there will be; 0 for a client agent
-     * @param token may do everything; empty without access control
+     * @param port the first of its ports
+     * @param servers the expected number of servers, or 0 for a client agent
+     * @param token a management token, or "" if ACLs are disabled
      */
     TestAgent(String name, int port, int servers, Path folder, List<String> files, String token)
             throws IOException {
@@ -73,7 +74,7 @@ final class TestAgent {
         return "127.0.0.1:" + (port + offset);
     }
 
-    /** What the test is told of the agent. */
+    /** Returns the process ID and addresses that are reported to the test. */
     Map<String, Object> description() {
         var told = new TreeMap<String, Object>(Map.of("pid", process.pid(), "dns", address(1)));
         told.put("http", client.agent().toString());
@@ -84,7 +85,7 @@ final class TestAgent {
         return told;
     }
 
-    /** Starts the agent again if it was killed. */
+    /** Restarts the agent if its process has exited. */
     void revive() {
         if (!process.isAlive()) {
             try {
@@ -96,22 +97,23 @@ final class TestAgent {
     }
 
     /**
-     * Starts the agent, which was killed, and returns when it answers.
+     * Restarts a killed agent and waits until it responds.
      *
-     * @throws CommandException when it still runs, or ends at once
+     * @throws CommandException if the agent is still running or exits during startup
      */
     void startAgain() throws IOException, InterruptedException {
         if (!process.waitFor(1, TimeUnit.SECONDS)) {
-            throw new CommandException("it still runs");
+            throw new CommandException("the agent is still running");
         }
         revive();
         await(() -> call("GET", "/v1/agent/self").isObject());
     }
 
     /**
-     * Waits until a condition holds; while it throws a {@link CommandException} it does not.
+     * Waits until a condition is true. A {@link CommandException} from the condition counts as
+     * false.
      *
-     * @throws CommandException with the agent's log, when it has ended or takes three minutes
+     * @throws CommandException with the agent's log, if the agent exits or three minutes pass
      */
     void await(BooleanSupplier condition) throws IOException, InterruptedException {
         long end = System.nanoTime() + READY.toNanos();
@@ -126,7 +128,7 @@ final class TestAgent {
             } catch (CommandException notYet) {
                 why = notYet.text();
             }
-            // The condition may have started it.
+            // Evaluating the condition may have restarted the agent.
             runs |= process.isAlive();
             Thread.sleep(PAUSE_MILLIS);
         }
@@ -134,7 +136,7 @@ final class TestAgent {
                 "%s is not ready: %s\n%s".formatted(name, why, Files.readString(log)));
     }
 
-    /** Whether so many agents are alive for it, and healthy for the servers. */
+    /** Returns whether at least this many agents are alive in gossip and healthy in the catalog. */
     boolean sees(int agents) {
         List<String> states = call("GET", "/v1/agent/members").findValuesAsText("Status");
         List<String> healthy = call("GET", "/v1/health/state/passing").findValuesAsText("CheckID");
@@ -142,7 +144,11 @@ final class TestAgent {
                 && Collections.frequency(healthy, "serfHealth") >= agents;
     }
 
-    /** Removes what was registered with this agent: each service, or each check. */
+    /**
+     * Deregisters all services or all checks of this agent.
+     *
+     * @param kind "service" or "check"
+     */
     void deregisterEach(String kind) {
         String path = "/v1/agent/" + kind;
         call("GET", path + "s")
@@ -151,8 +157,10 @@ final class TestAgent {
     }
 
     /**
-     * @param body none, or an object that becomes JSON
-     * @throws CommandException when the agent does not answer, or refuses
+     * Sends a request and returns the JSON response.
+     *
+     * @param body an optional object to send as JSON
+     * @throws CommandException if the request fails or is rejected
      */
     JsonNode call(String method, String path, Object... body) {
         String trouble;

@@ -32,18 +32,22 @@ import registry.common.cli.Flags;
 import registry.server.config.AclConfig;
 
 /**
- * {@code registry test-cluster}: servers s1, s2 and so on and client agents c1, c2 and so on for a
- * test, which kills and freezes their processes itself. All is gone when the standard input ends or
- * the parent dies.
+ * The {@code registry test-cluster} command, which runs servers (s1, s2, ...) and client agents
+ * (c1, c2, ...) for a test. The test may kill or suspend their processes. The cluster is removed
+ * when standard input is closed or the parent process exits.
  */
 final class TestClusterCommand {
-    /** Variable with the folder of the cluster, in the environment of agents and their checks. */
+    /**
+     * The environment variable that holds the cluster's directory. It identifies the processes of
+     * the agents and their checks.
+     */
     static final String FOLDER = "REGISTRY_TEST_CLUSTER";
 
     /**
-     * Makes the folder and prints its name. Thaws the processes that it is told. When this JVM has
-     * ended, however it did, kills the agents and their checks and removes the folder; an agent
-     * that is only just being started then finds no settings.
+     * The supervisor script. It creates the cluster's directory, prints its path, and resumes the
+     * processes whose IDs it reads from standard input. When this JVM exits for any reason, it
+     * kills the agents and their checks and deletes the directory. An agent that is still starting
+     * then fails because its configuration is gone.
      */
     private static final String KEEPER =
             """
@@ -58,7 +62,10 @@ final class TestClusterCommand {
             rm -rf "$folder"
             """;
 
-    /** Of all agents. With encrypted gossip they need no tokens for their own nodes. */
+    /**
+     * The configuration shared by all agents. With gossip encryption, agents need no tokens to
+     * register their own nodes.
+     */
     private static final String SETTINGS =
             """
             {"data_dir": "%s", "encrypt": "%s", "retry_join": [%s],
@@ -66,21 +73,21 @@ final class TestClusterCommand {
              "acl": {"enabled": false, "tokens": {"initial_management": "%s"}}}
             """;
 
-    /** The service of each server, and the check of each node. */
+    /** The built-in service and check, which a reset preserves. */
     private static final Set<String> KEPT = Set.of("consul", "serfHealth");
 
     private final Writer keeper;
     private final Map<String, TestAgent> agents = new LinkedHashMap<>();
     private final String token;
 
-    /** Starts all agents, whose ports begin with {@code port}. */
+    /** Starts all agents on consecutive ports, beginning with {@code port}. */
     private TestClusterCommand(
             Process keeper, int port, int servers, int clients, List<String> config)
             throws IOException {
         this.keeper = keeper.outputWriter();
         String made = keeper.inputReader().readLine();
         if (made == null) {
-            throw new CommandException("There is no temporary folder");
+            throw new CommandException("Failed to create a temporary directory for the cluster");
         }
         Path folder = Path.of(made);
         Path settings = folder.resolve("settings.json");
@@ -102,7 +109,7 @@ final class TestClusterCommand {
         }
     }
 
-    /** Of a token that may do everything; empty without access control. */
+    /** Returns the initial management token, or "" if ACLs are disabled. */
     private static String token(List<String> files) {
         AclConfig acl = ConfigLoader.load(ConfigSources.files(files, "")).config().acl().server();
         return acl.enabled() ? acl.initialManagement() : "";
@@ -127,7 +134,8 @@ final class TestClusterCommand {
                 agent.await(() -> agent.sees(servers + clients));
             }
             say(terminal, cluster.description());
-            // Others than the parent may hold the standard input open.
+            // Watch the parent too, because another process may keep standard input open after it
+            // exits.
             while (ProcessHandle.current().parent().equals(parent)) {
                 String command = commands.poll(200, TimeUnit.MILLISECONDS);
                 if (command != null) {
@@ -144,7 +152,7 @@ final class TestClusterCommand {
             keeper.getOutputStream().close();
             keeper.waitFor();
         } catch (IOException | InterruptedException e) {
-            // The keeper does its work alone.
+            // The supervisor script cleans up after this process exits.
         }
         System.exit(0);
     }
@@ -154,8 +162,9 @@ final class TestClusterCommand {
     }
 
     /**
-     * Listens on the port before {@code count} free ones, below those of outgoing connections. Who
-     * has the first port of a hundred has all of them.
+     * Finds {@code count} consecutive free ports below the ephemeral range, and listens on the port
+     * before them. Holding the first port of a block of 100 reserves the block against other test
+     * clusters.
      */
     private static ServerSocket claimPorts(int count) throws IOException {
         InetAddress loopback = InetAddress.getLoopbackAddress();
@@ -172,10 +181,11 @@ final class TestClusterCommand {
             }
         }
         throw new CommandException(
-                "No %d ports in a row are free from 20000 to 32000".formatted(count));
+                "Failed to find %d consecutive free ports between 20000 and 32000"
+                        .formatted(count));
     }
 
-    /** What the test is told. */
+    /** Returns the agents and the token that are reported to the test. */
     private Map<String, Object> description() {
         var each = new TreeMap<String, Object>();
         agents.forEach((name, agent) -> each.put(name, agent.description()));
@@ -191,7 +201,8 @@ final class TestClusterCommand {
                 killed.startAgain();
             } else {
                 throw new CommandException(
-                        "expected reset, or start and one of " + agents.keySet());
+                        "expected \"reset\" or \"start NAME\", where NAME is one of "
+                                + agents.keySet());
             }
             return description();
         } catch (CommandException e) {
@@ -199,7 +210,9 @@ final class TestClusterCommand {
         }
     }
 
-    /** Removes what tests have stored and registered. All agents run then. */
+    /**
+     * Resumes or restarts all agents, and deletes the data that tests have stored and registered.
+     */
     private void reset() throws IOException, InterruptedException {
         for (TestAgent agent : agents.values()) {
             keeper.write(agent.description().get("pid") + " ");
@@ -207,7 +220,7 @@ final class TestClusterCommand {
         keeper.write("\n");
         keeper.flush();
         TestAgent any = agents.values().iterator().next();
-        // The test may have killed the leader a moment ago.
+        // Retry, because the test may have just killed the leader.
         any.await(() -> {
             agents.values().forEach(TestAgent::revive);
             return any.sees(agents.size()) && empty(any);
@@ -219,7 +232,8 @@ final class TestClusterCommand {
         for (String id : any.call("GET", "/v1/query").findValuesAsText("ID")) {
             any.call("DELETE", "/v1/query/" + id);
         }
-        // After their keys: a session that holds one leaves a lock-delay behind.
+        // Destroy sessions after deleting keys, because destroying a session that holds a lock
+        // starts a lock-delay.
         for (String id : any.call("GET", "/v1/session/list").findValuesAsText("ID")) {
             any.call("PUT", "/v1/session/destroy/" + id);
         }
@@ -227,7 +241,7 @@ final class TestClusterCommand {
             agent.deregisterEach("service");
             agent.deregisterEach("check");
         }
-        // What is left was registered with the catalog itself.
+        // The remaining entries were registered directly in the catalog.
         for (JsonNode node : any.call("GET", "/v1/internal/ui/nodes")) {
             String name = node.path("Node").asText();
             if (agents.containsKey(name)) {

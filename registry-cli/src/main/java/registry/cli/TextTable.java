@@ -6,16 +6,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Lines of columns, aligned to the left, without blanks at the end. */
+/** A table of left-aligned columns without trailing whitespace. */
 final class TextTable {
-    /** The gap of tables that have few columns. */
+    /** The column gap for tables with few columns. */
     static final int WIDE = 6;
 
     private final int gap;
     private final List<List<String>> rows = new ArrayList<>();
 
     /**
-     * @param gap blanks between the widest cell and the next column
+     * Creates a table with {@code gap} spaces between the widest cell of a column and the next
+     * column.
      */
     TextTable(int gap) {
         this.gap = gap;
@@ -30,7 +31,7 @@ final class TextTable {
         return this;
     }
 
-    /** The lines, without a newline behind the last one. */
+    /** Returns the formatted table without a trailing newline. */
     String text() {
         var widths = new HashMap<Integer, Integer>();
         for (List<String> row : rows) {

@@ -17,12 +17,12 @@ import registry.common.cli.Flags;
 import registry.common.net.IpAddresses;
 
 /**
- * {@code registry tls}: certificates for port 8300.
+ * The {@code registry tls} subcommands, which create a CA and agent certificates.
  *
- * @param directory where the files are and go
+ * @param directory the directory in which files are read and written
  */
 record TlsCommands(Path directory) {
-    /** The role of a certificate's owner; a server's certificate has the name of its datacenter. */
+    /** The type of a certificate, which determines its name and extended key usages. */
     private enum Kind {
         SERVER("serverAuth,clientAuth"),
         CLIENT("clientAuth,serverAuth"),
@@ -74,7 +74,7 @@ record TlsCommands(Path directory) {
         for (String address : addresses) {
             if (!IpAddresses.isIp(address)) {
                 throw new CommandException(
-                        "-additional-ipaddress: \"%s\" is no address".formatted(address));
+                        "-additional-ipaddress: \"%s\" is not an IP address".formatted(address));
             }
         }
         addresses.add("127.0.0.1");
@@ -102,12 +102,12 @@ record TlsCommands(Path directory) {
     private static Duration days(Flags flags, String absent) {
         long days = Long.parseLong(flags.get("days", absent));
         if (days < 1 || days > 36_500) {
-            throw new CommandException("-days: from 1 to 36500");
+            throw new CommandException("-days must be between 1 and 36500");
         }
         return Duration.ofDays(days);
     }
 
-    /** The next number that no file has yet. */
+    /** Appends the lowest number for which neither a certificate file nor a key file exists. */
     private String freePrefix(String begin) {
         int number = 0;
         while (Files.exists(certificate(begin + number)) || Files.exists(key(begin + number))) {
@@ -124,7 +124,7 @@ record TlsCommands(Path directory) {
         return directory.resolve(prefix + "-key.pem");
     }
 
-    /** Writes a certificate and its key where nothing is yet; the key only its owner may read. */
+    /** Writes a certificate and its private key to new files. Only the owner can read the key. */
     private void write(String prefix, PrivateKeyEntry made, Terminal terminal)
             throws GeneralSecurityException, IOException {
         byte[] certificate = made.getCertificate().getEncoded();

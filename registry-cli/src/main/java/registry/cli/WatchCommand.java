@@ -15,8 +15,8 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
 
 /**
- * {@code registry watch}: runs a program at each change, or shows the present state. Source: Consul
- * 1.9.8.
+ * The {@code registry watch} command, which runs a handler on every change or prints the current
+ * state. The behavior follows Consul 1.9.8.
  */
 final class WatchCommand {
     private WatchCommand() {}
@@ -31,7 +31,7 @@ final class WatchCommand {
         if (fault.isPresent()) {
             throw new CommandException(fault.get());
         }
-        // An agent that can't be reached at the start is an error; later the watch keeps trying.
+        // Fail if the agent is unreachable at startup. Later failures are retried.
         agent.getJson("Error querying Consul agent", "/v1/agent/self");
         try {
             RegistryClient client = agent.client();

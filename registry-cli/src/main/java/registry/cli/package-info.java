@@ -1,4 +1,4 @@
-/** The command line, Consul's verb for verb. */
+/** The {@code registry} command line, which is compatible with the Consul CLI. */
 @NullMarked
 package registry.cli;
 

@@ -8,7 +8,7 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** Commands ask agents; what an agent is made of is not theirs. */
+/** Checks that the CLI does not depend on the libraries that implement the agent. */
 @AnalyzeClasses(packages = "registry.cli", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     @ArchTest

@@ -17,9 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 
-/**
- * Runs commands in this JVM against a server that gives prepared answers and remembers requests.
- */
+/** Runs commands in this JVM against a stub HTTP server that records requests. */
 final class CommandLine implements AutoCloseable {
     private final HttpServer server;
     private final Map<String, Answer> answers = new ConcurrentHashMap<>();
@@ -29,7 +27,7 @@ final class CommandLine implements AutoCloseable {
 
     private record Answer(int status, String body) {}
 
-    /** How a command ended. */
+    /** The exit code and output of a command. */
     record Result(int code, String out, String err) {}
 
     CommandLine() throws IOException {
@@ -44,7 +42,7 @@ final class CommandLine implements AutoCloseable {
         return "127.0.0.1:" + server.getAddress().getPort();
     }
 
-    /** Prepares an answer for {@code METHOD path?query}. */
+    /** Sets the response to {@code METHOD path?query}. */
     CommandLine on(String request, int status, String body) {
         answers.put(request, new Answer(status, body));
         return this;
@@ -55,12 +53,12 @@ final class CommandLine implements AutoCloseable {
         return this;
     }
 
-    /** Requests with their bodies behind a blank. */
+    /** Returns the recorded requests, each followed by a space and its body if it has one. */
     List<String> requests() {
         return List.copyOf(requests);
     }
 
-    /** A header of the last request, empty when it had none. */
+    /** Returns a header of the last request, or "" if it was not sent. */
     String header(String name) {
         return headers.getOrDefault(name, "");
     }
@@ -75,7 +73,8 @@ final class CommandLine implements AutoCloseable {
         Answer answer = answers.getOrDefault(request, new Answer(404, "unexpected " + request));
         byte[] bytes = answer.body().getBytes(StandardCharsets.UTF_8);
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
-        // This server closes as it is asked to, but does not say so, as agents do.
+        // Unlike an agent, the JDK's server closes the connection on request without sending this
+        // header.
         exchange.getResponseHeaders().add("Connection", "close");
         exchange.sendResponseHeaders(answer.status(), bytes.length == 0 ? -1 : bytes.length);
         exchange.getResponseBody().write(bytes);

@@ -18,7 +18,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 
-/** Outputs and exit codes; those that were captured of a real Consul are ConformanceIT's. */
+/**
+ * Tests the output and exit codes of commands. ConformanceIT compares them with recordings of
+ * Consul.
+ */
 class MainTest {
     private static final String SELF =
             """
@@ -44,7 +47,7 @@ class MainTest {
         return file.toString();
     }
 
-    // Which command
+    // Output formats.
 
     @Test
     void peersShowHowFarTheyTrail() {
@@ -74,7 +77,7 @@ class MainTest {
                 .contains("n2    i2  b:1      follower  true   3             -             -\n");
     }
 
-    /** Whoever may register a service decides what its name does to the terminals of others. */
+    /** Service names and keys are untrusted and must not control the user's terminal. */
     @Test
     void namesOfOthersDoNotMoveTheCursor() {
         String name = "x\\u001b]0;T\\u0007\\u009b31m\\u202ey";
@@ -92,7 +95,7 @@ class MainTest {
         assertThat(line.run("kv", "get", "-recurse", "").out()).isEqualTo(shown + ":a\n?[2J\n");
         assertThat(line.run("catalog", "services", "-format=json").out())
                 .contains("\"x\\u001b]0;T\\u0007\\u009b31m\\u202ey\"");
-        // For kv import the name must be the same.
+        // An export escapes the key instead, so that kv import restores it unchanged.
         assertThat(line.run("kv", "export", "").out())
                 .contains("\"x\\u001B]0;T\\u0007\\u009b31m\\u202ey\"");
     }
@@ -132,7 +135,7 @@ class MainTest {
     void answersMayBeJson(String command, String request, String answer) {
         line.on("GET " + request, 200, answer);
         var words = new ArrayList<>(List.of(command.split(" ")));
-        // Options come before arguments.
+        // Flags must precede positional arguments.
         int at =
                 Math.min(
                         words.size(),
@@ -147,7 +150,7 @@ class MainTest {
                 .startsWith("Invalid format, valid formats are: pretty, json\n");
     }
 
-    // Version and start-up
+    // Version and agent startup.
 
     @Test
     void theVersionMayBeJson() {
@@ -246,11 +249,11 @@ class MainTest {
                 "");
     }
 
-    // Keys and values
+    // KV commands.
 
     @Test
     void importedFoldersStayFolders() throws IOException {
-        // A key that ends with a slash is a folder, and stays one below a prefix.
+        // A key's trailing slash is preserved when a prefix is added.
         line.on("PUT /v1/kv/x/cli/?flags=3", 200, "true");
         String folder = write("folder.json", "[{\"key\":\"cli/\",\"flags\":3,\"value\":\"\"}]");
         for (String prefix : List.of("x", "x/", "/x")) {
@@ -291,7 +294,7 @@ class MainTest {
         check(line.run("kv", "put", "a b/ä?%+="), 0, "Success! Data written to: a b/ä?%+=\n", "");
     }
 
-    // Mistakes
+    // Usage errors.
 
     @ParameterizedTest
     @CsvSource(
@@ -308,7 +311,7 @@ class MainTest {
         assertThat(result.err().lines().toList().getLast()).isEqualTo(last);
     }
 
-    /** Scripts for Consul call it with options that mean nothing here. */
+    /** Scripts written for Consul pass flags that are not defined here. */
     @Test
     void whoWantsASnapshotAgentIsToldWhatToUse() {
         var result = line.run("snapshot", "agent", "-interval=1h", "-local-path=/backups");
@@ -329,7 +332,7 @@ class MainTest {
         line.on("GET /v1/kv/x", 403, "Permission denied");
         assertThat(line.run("kv", "get", "x").err()).contains("set CONSUL_HTTP_TOKEN");
         line.on("GET /v1/kv/x", 403, "ACL not found");
-        assertThat(line.run("kv", "get", "x").err()).contains("No token has this secret");
+        assertThat(line.run("kv", "get", "x").err()).contains("The token does not exist");
         line.on("GET /v1/catalog/datacenters", 500, "No cluster leader")
                 .on("GET /v1/health/summary", 200, "{\"Leader\":false,\"Message\":\"start s1\"}");
         assertThat(line.run("catalog", "datacenters").err()).endsWith("\nstart s1\n");
@@ -364,7 +367,7 @@ class MainTest {
         check(line.run("session", "list"), 0, head + "s   job   n1    10s  a, b\n", "");
     }
 
-    // The connection
+    // Connection settings.
 
     @Test
     void theEnvironmentIsConsuls() throws IOException {
@@ -394,11 +397,11 @@ class MainTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "-namespace=team | -namespace=team: only \"default\" exists",
-                "-partition=team | -partition=team: only \"default\" exists",
+                "-namespace=team | -namespace=team: only \"default\" is supported",
+                "-partition=team | -partition=team: only \"default\" is supported",
                 "-http-addr=ftp://x | Error connecting to Consul agent: \"ftp://x\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH",
-                "-http-addr=unix:///none/x | 'Error querying Consul agent: Get \"unix:///none/x/v1/kv/x\": dial unix /none/x: connect: no such file or directory\nDoes the agent run? Another address: -http-addr'",
-                "-client-cert=x | Error connecting to Consul agent: -client-cert and -client-key: each needs the other"
+                "-http-addr=unix:///none/x | 'Error querying Consul agent: Get \"unix:///none/x/v1/kv/x\": dial unix /none/x: connect: no such file or directory\nCheck that the agent is running, or set its address with -http-addr.'",
+                "-client-cert=x | Error connecting to Consul agent: -client-cert and -client-key must be used together"
             })
     void optionsThatCanNotBeHonouredAreRefused(String option, String error) {
         check(line.run("kv", "get", option, "x"), 1, "", error + "\n");

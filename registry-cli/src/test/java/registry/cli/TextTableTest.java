@@ -11,7 +11,10 @@ class TextTableTest {
                 .isEqualTo("a     b\nlong");
     }
 
-    /** Names come from whoever may register a service: this one took hours. */
+    /**
+     * Service names are untrusted. With quadratic whitespace trimming, this name would take hours
+     * to format.
+     */
     @Test
     void blanksInANameTakeNoTime() {
         String name = " ".repeat(2_000_000) + "x";

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.cli.Flags;
 
-/** The files are read by the JDK, which is not who wrote them. */
+/** Verifies the generated files with the JDK's certificate parser and path validator. */
 class TlsCommandsTest {
     private static final String SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
     private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
@@ -94,7 +94,7 @@ class TlsCommandsTest {
                 .isBetween(Duration.ofDays(1824), Duration.ofDays(1826));
         authority.verify(authority.getPublicKey());
 
-        // Names of datacenters and nodes may have underscores, which Java's names of hosts may not.
+        // Datacenter and node names may contain underscores, which Java rejects in host names.
         String node = "db_1.%s.%s".formatted("a".repeat(60), "b".repeat(60));
         cert("-server", "-dc", "my_dc", "-node", node, "-additional-ipaddress", "fd00::1");
         X509Certificate server = read("my_dc-server-consul-0.pem");
@@ -186,7 +186,7 @@ class TlsCommandsTest {
                 .isInstanceOf(CertPathValidatorException.class);
         assertThatThrownBy(() -> cert("-client", "-key", "other-agent-ca-key.pem"))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("is not the key of the certificate in");
+                .hasMessageContaining("the key does not match the certificate in");
     }
 
     @Test
@@ -200,7 +200,7 @@ class TlsCommandsTest {
         assertThatThrownBy(() -> cert("-client", "-node", "x"))
                 .hasMessage("-node requires -server");
         assertThatThrownBy(() -> cert("-client", "-additional-ipaddress", "web"))
-                .hasMessageContaining("is no address");
+                .hasMessageContaining("is not an IP address");
         assertThatThrownBy(() -> cert("-client", "-days", "0")).hasMessageContaining("-days");
     }
 }

@@ -233,7 +233,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                         ApiException.Kind.INTERNAL, "rpc error making call: " + text, rejection);
     }
 
-    /** Tells the server to cancel a read or to discard the rest of its response. */
+    /** Cancels a read on the server, or discards the rest of its response. */
     private static void cancel(PeerConnection connection, long id) {
         if (connection.isOpen()) {
             connection.call(RpcCodec.CANCEL, ByteArrays.of(id), TIMEOUT_MARGIN_MILLIS, 0);

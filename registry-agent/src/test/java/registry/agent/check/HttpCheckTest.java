@@ -334,7 +334,7 @@ class HttpCheckTest {
             quoteCharacter = '`',
             value = {
                 "http://127.0.0.1/%zz | parse \"http://127.0.0.1/%zz\": invalid URL escape \"%zz\"",
-                "127.0.0.1:80/ | parse \"127.0.0.1:80/\": it has no scheme, as http://",
+                "127.0.0.1:80/ | parse \"127.0.0.1:80/\": missing scheme, such as http://",
                 "localhost:80/ | Get \"localhost:80/\": unsupported protocol scheme \"localhost\"",
                 "http://127.1/ | Get \"http://127.1/\": dial tcp: lookup 127.1: no such host",
                 "http:///x | Get \"http:///x\": http: no Host in request URL"

@@ -227,7 +227,7 @@ class ConfigLoaderTest {
     void faultsOfHclHaveTheirPlace() {
         assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n").fault())
                 .isEqualTo(
-                        "failed to parse a.hcl:3:9: found web, expected a value; texts stand in quotes");
+                        "failed to parse a.hcl:3:9: found web, expected a value; strings must be in double quotes");
         assertThat(new Sources(directory).file("b.hcl", "foo = 1\n").fault())
                 .isEqualTo(
                         "failed to parse b.hcl: 1 error occurred:\n\t* invalid config key foo\n\n");

@@ -138,14 +138,14 @@ class HttpsTest {
             delimiter = '~',
             maxCharsPerColumn = 1000,
             value = {
-                "server    ~ other-ca ~ client   ~   ~ .*signed by unknown authority: it is not of an authority in -ca-file: .*other-ca.pem",
-                "server    ~          ~ client   ~   ~ .*signed by unknown authority: name the file of the agent's authority with -ca-file",
+                "server    ~ other-ca ~ client   ~   ~ .*signed by unknown authority: the issuer is not a CA in -ca-file: .*other-ca.pem",
+                "server    ~          ~ client   ~   ~ .*signed by unknown authority: specify the agent's CA certificate with -ca-file",
                 "elsewhere ~ ca       ~ client   ~   ~ .*certificate is not valid for 127.0.0.1: .* set -tls-server-name",
                 "server    ~ ca       ~ client   ~ x ~ .*certificate is not valid for x: .* set -tls-server-name",
-                "expired   ~ ca       ~ client   ~   ~ .*certificate has expired: the agent needs a new one.*",
-                "          ~ ca       ~ client   ~   ~ .*(the agent has no certificate|the agent may refuse).*",
-                "server    ~ ca       ~          ~   ~ .*the agent asks for a client certificate.*set -client-cert and -client-key.*",
-                "server    ~ ca       ~ stranger ~   ~ .*the agent (refuses|may refuse) the certificate in -client-cert: .*stranger.pem.*",
+                "expired   ~ ca       ~ client   ~   ~ .*certificate has expired; renew the agent's certificate.*",
+                "          ~ ca       ~ client   ~   ~ .*(the agent has no certificate|the agent may have rejected).*",
+                "server    ~ ca       ~          ~   ~ .*the agent requires a client certificate.*set -client-cert and -client-key.*",
+                "server    ~ ca       ~ stranger ~   ~ .*the agent (rejected|may have rejected) the certificate in -client-cert: .*stranger.pem.*",
                 "server    ~ ca       ~ expired  ~   ~ -client-cert: .*expired.pem: the certificate expired at .*"
             })
     void explainsFailedHandshake(
@@ -284,10 +284,10 @@ class HttpsTest {
     void failsToStartWithInvalidKeyFile() {
         String certificate = "\"cert_file\": \"" + file("server.pem") + "\", ";
         assertThatThrownBy(() -> startWith(certificate + "\"key_file\": \"/none\""))
-                .hasMessage("key_file: can't read /none: no such file or directory");
+                .hasMessage("key_file: failed to read /none: no such file or directory");
         assertThatThrownBy(() ->
                         startWith(certificate + "\"key_file\": \"" + file("client.key") + "\""))
                 .hasMessageMatching(
-                        "key_file: .*client.key: is not the key of the certificate in cert_file: .*server.pem");
+                        "key_file: .*client.key: the key does not match the certificate in cert_file: .*server.pem");
     }
 }

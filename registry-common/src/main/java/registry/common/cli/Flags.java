@@ -11,9 +11,11 @@ import registry.api.compat.GoBool;
 import registry.api.json.GoDuration;
 
 /**
- * Options under Go's rules: {@code -name value}, {@code -name=value} and the same with two dashes;
- * a boolean takes a value only behind {@code =}; what follows the first argument that is no option
- * is left alone. Source: pkg.go.dev/flag#hdr-Command_line_flag_syntax
+ * Command-line flags, parsed with the <a
+ * href="https://pkg.go.dev/flag#hdr-Command_line_flag_syntax">rules of Go's flag package</a>. A
+ * flag is written as {@code -name value} or {@code -name=value}, with one or two dashes. A boolean
+ * flag takes a value only after {@code =}. By default, parsing stops at the first argument that is
+ * not a flag.
  */
 public final class Flags {
     private final Map<String, Flag> known = new LinkedHashMap<>();
@@ -22,8 +24,10 @@ public final class Flags {
     private List<String> arguments = List.of();
 
     /**
-     * @param form of its value: empty for a switch, {@code <number>}, {@code <value>}, {@code
-     *     <value>...} when it may be repeated, or {@code <pretty|json>}
+     * The definition of a flag.
+     *
+     * @param form the placeholder for its value: empty for a boolean flag, {@code <number>}, {@code
+     *     <value>}, {@code <value>...} for a repeatable flag, or {@code <pretty|json>}
      */
     private record Flag(String form, String meaning) {
         private boolean isSwitch() {
@@ -35,7 +39,7 @@ public final class Flags {
         }
     }
 
-    /** The options are wrong; the message says how. */
+    /** Thrown when the flags or arguments are invalid. */
     public static final class UsageException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -45,8 +49,10 @@ public final class Flags {
     }
 
     /**
-     * @param options a line for each: {@code -name=<value> What it does.}, with a form of the value
-     *     as {@link Flag} has them, or {@code -name What it does.} for a switch
+     * Defines the flags.
+     *
+     * @param options one line per flag: {@code -name=<value> Description.} with a placeholder as
+     *     described in {@link Flag}, or {@code -name Description.} for a boolean flag
      */
     Flags(String options) {
         options.lines()
@@ -58,11 +64,11 @@ public final class Flags {
     }
 
     /**
-     * Reads the options of a command.
+     * Parses the command line.
      *
-     * @param anywhere whether options may also follow arguments
-     * @return false when the user asks for help
-     * @throws UsageException with Go's message and the options that there are
+     * @param allowTrailingFlags whether flags may also follow positional arguments
+     * @return false if the user requested help
+     * @throws UsageException with Go's error message if a flag is invalid
      */
     public boolean parse(List<String> words, boolean anywhere) {
         List<String> before = new ArrayList<>();
@@ -157,12 +163,15 @@ public final class Flags {
         return given.containsKey(name);
     }
 
-    /** Whether {@code -format} asks for JSON. */
+    /** Returns whether {@code -format=json} is set. */
     public boolean isJson() {
         return get("format").equals("json");
     }
 
-    /** Values by option; of a switch {@code true} or {@code false}. */
+    /**
+     * Returns the values of the flags that were set, by name. Boolean values are {@code true} or
+     * {@code false}.
+     */
     public Map<String, List<String>> given() {
         return Collections.unmodifiableMap(given);
     }
@@ -176,9 +185,9 @@ public final class Flags {
     }
 
     /**
-     * A duration as Go writes it.
+     * Returns the value of a flag in Go's duration syntax.
      *
-     * @throws UsageException when it is none, or negative
+     * @throws UsageException if the value is invalid or negative
      */
     public Duration duration(String name, String absent) {
         String text = get(name, absent);
@@ -195,7 +204,9 @@ public final class Flags {
     }
 
     /**
-     * @throws UsageException when it is no number, or smaller than {@code least}
+     * Returns the value of an integer flag.
+     *
+     * @throws UsageException if the value is not an integer or is less than {@code min}
      */
     public int number(String name, int least, int absent) {
         String text = get(name, Integer.toString(absent));
@@ -203,14 +214,15 @@ public final class Flags {
             return Integer.parseInt(text);
         }
         throw new UsageException(
-                "Invalid -%s \"%s\": must be a number from %d".formatted(name, text, least));
+                "Invalid -%s \"%s\": must be an integer of at least %d"
+                        .formatted(name, text, least));
     }
 
     public List<String> all(String name) {
         return List.copyOf(given.getOrDefault(name, List.of()));
     }
 
-    /** Values of several options in the order given. */
+    /** Returns the values of several flags in command-line order. */
     public List<String> inOrder(Set<String> names) {
         return sequence.stream()
                 .filter(option -> names.contains(option.getKey()))
@@ -222,15 +234,15 @@ public final class Flags {
         return Boolean.TRUE.equals(GoBool.parse(get(name)));
     }
 
-    /** What follows the options. */
+    /** Returns the positional arguments. */
     public List<String> arguments() {
         return arguments;
     }
 
     /**
-     * What follows the options; empty when nothing does.
+     * Returns the only positional argument, or "" if there is none.
      *
-     * @throws UsageException when there is more than one
+     * @throws UsageException if there is more than one
      */
     public String argument() {
         if (arguments.size() > 1) {
@@ -249,7 +261,7 @@ public final class Flags {
         return text.toString();
     }
 
-    /** What each option does, by the option as it is written: {@code -name=<value>}. */
+    /** Returns the description of each flag by its synopsis, such as {@code -name=<value>}. */
     Map<String, String> meanings() {
         Map<String, String> meanings = new LinkedHashMap<>();
         known.forEach((name, flag) ->

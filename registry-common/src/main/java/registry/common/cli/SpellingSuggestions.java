@@ -3,11 +3,13 @@ package registry.common.cli;
 import java.util.Collection;
 import java.util.Comparator;
 
+/** Suggests corrections for misspelled commands, flags and configuration keys. */
 public final class SpellingSuggestions {
     private SpellingSuggestions() {}
 
     /**
-     * The known word that needs fewest letters added, left out or replaced; empty if none is near.
+     * Returns the known word with the smallest edit distance from {@code word}, or "" if none is
+     * close.
      */
     public static String of(String word, Collection<String> known) {
         int most = word.length() < 3 ? 0 : word.length() < 6 ? 1 : 2;

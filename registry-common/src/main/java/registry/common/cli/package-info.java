@@ -1,4 +1,7 @@
-/** Command lines by the rules of Go's flag package, with their usage texts and manual pages. */
+/**
+ * Command-line parsing with the rules of Go's flag package, and the generation of help texts,
+ * manual pages and completion scripts.
+ */
 @NullMarked
 package registry.common.cli;
 

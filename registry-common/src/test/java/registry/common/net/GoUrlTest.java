@@ -35,12 +35,12 @@ class GoUrlTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                ":8500|it has no scheme, as http://",
-                "127.0.0.1:8500|it has no scheme, as http://",
-                "http://[::1/|no host, or no port behind it",
-                "http://web:x/|no host, or no port behind it",
-                "http://[::1]x/|no host, or no port behind it",
-                "http://a b/|no host, or no port behind it",
+                ":8500|missing scheme, such as http://",
+                "127.0.0.1:8500|missing scheme, such as http://",
+                "http://[::1/|invalid host or port",
+                "http://web:x/|invalid host or port",
+                "http://[::1]x/|invalid host or port",
+                "http://a b/|invalid host or port",
                 "http://web/%z|invalid URL escape \"%z\""
             })
     void faults(String text, String fault) {

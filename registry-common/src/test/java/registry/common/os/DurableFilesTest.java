@@ -20,9 +20,9 @@ class DurableFilesTest {
         Path none = dir.resolve("none");
         assertThat(explained(() -> DurableFiles.open(none)))
                 .isEqualTo(none + ": no such file or directory");
-        assertThat(explained(() -> DurableFiles.open(dir))).isEqualTo(dir + ": it is a directory");
+        assertThat(explained(() -> DurableFiles.open(dir))).isEqualTo(dir + ": is a directory");
         assertThat(explained(() -> Files.createDirectories(file)))
-                .isEqualTo(file + ": it exists and is no directory");
+                .isEqualTo(file + ": exists and is not a directory");
         assertThat(explained(() -> Files.delete(dir)))
                 .isEqualTo(dir + ": the directory is not empty");
         assertThat(explained(() -> Files.createFile(file.resolve("x"))))

@@ -73,9 +73,9 @@ class PemTest {
     void whatIsMissingOrLockedIsSaid() throws IOException {
         Path key = file(KEY);
         assertThatThrownBy(() -> Pem.certificates("cert_file", key))
-                .hasMessage("cert_file: " + key + ": no certificate in PEM form in it");
+                .hasMessage("cert_file: " + key + ": no PEM-encoded certificate found");
         Path locked = file(LOCKED);
         assertThatThrownBy(() -> Pem.key("key_file", locked))
-                .hasMessageContaining("keys with a password can't be read");
+                .hasMessageContaining("password-protected keys are not supported");
     }
 }

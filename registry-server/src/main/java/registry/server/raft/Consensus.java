@@ -27,13 +27,13 @@ public interface Consensus extends AutoCloseable {
     record Peer(String id, String node, String address, boolean leader, boolean voter) {}
 
     /**
-     * The leader's knowledge of a member.
+     * The replication progress of a voter or learner, as seen by the leader.
      *
-     * @param answers whether it answered within an election timeout
-     * @param lastContactMillis the time since its last response; 0 for the leader itself, and
-     *     {@link #NEVER} if it has not responded to this leader
-     * @param lastIndex the last entry that it is known to have; {@code lastTerm} is the term of
-     *     that entry
+     * @param responsive whether the peer has responded within an election timeout
+     * @param lastContactMillis the time since the peer's last response; 0 for the leader itself,
+     *     and {@link #NEVER} if the peer has not responded to this leader
+     * @param lastTerm the term of the entry at {@code lastIndex}, or 0 if it is unknown
+     * @param lastIndex the index of the last entry that the peer is known to have
      */
     record FollowerProgress(
             String raftId,

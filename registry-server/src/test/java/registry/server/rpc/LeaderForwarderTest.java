@@ -599,7 +599,8 @@ class LeaderForwarderTest {
             var delayed = new TestServer.Pending(() -> sentOn.call(large.withClient("flooder")));
             assertThat(sentOn.call(large.withClient("other")).status()).isEqualTo(200);
             assertThat(sentOn.call(small.withClient("flooder")).status()).isEqualTo(200);
-            assertThatThrownBy(delayed::join).hasMessageContaining("Too many large requests");
+            assertThatThrownBy(delayed::join)
+                    .hasMessageContaining("Too many concurrent large requests");
         }
     }
 }
