@@ -17,22 +17,22 @@ import registry.rpc.acl.Rule;
 
 /** The {@code registry acl} subcommands that are not shared by every {@link AclKind}. */
 final class AclCommands {
-    private static final int ATTEMPTS = 60;
-    private static final long PAUSE_MILLIS = 500;
+    private static final int MAX_BOOTSTRAP_RETRIES = 60;
+    private static final long RETRY_DELAY_MILLIS = 500;
 
     private AclCommands() {}
 
     static void cloneToken(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Error cloning token";
+        String errorPrefix = "Error cloning token";
 
-        String path = AclKind.TOKEN.path(AclKind.TOKEN.id(flags, agent, trouble));
+        String path = AclKind.TOKEN.path(AclKind.TOKEN.resolveId(flags, agent, errorPrefix));
         var body = Map.of("Description", flags.get("description"));
-        AclKind.TOKEN.show(agent.putJson(trouble, path + "/clone", body), flags, terminal);
+        AclKind.TOKEN.show(agent.putJson(errorPrefix, path + "/clone", body), flags, terminal);
     }
 
     static void bootstrap(Flags flags, Terminal terminal, AgentConnection agent)
             throws IOException, InterruptedException {
-        String trouble = "Failed ACL bootstrapping";
+        String errorPrefix = "Failed ACL bootstrapping";
         String file = flags.argument();
         byte[] body =
                 Json.write(
@@ -43,17 +43,19 @@ final class AclCommands {
                                         terminal.text(file.equals("-") ? file : "@" + file)
                                                 .strip()));
         String path = "/v1/acl/bootstrap";
-        Response answer = agent.send(trouble, "PUT", path, new UrlQuery(), body);
-        for (int i = 0; i < ATTEMPTS && answer.text().contains("No cluster leader"); i++) {
+        Response response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
+        for (int i = 0;
+                i < MAX_BOOTSTRAP_RETRIES && response.text().contains("No cluster leader");
+                i++) {
             if (i == 0) {
-                terminal.complain("Waiting for the servers to elect a leader ...");
+                terminal.printError("Waiting for the servers to elect a leader ...");
             }
-            Thread.sleep(PAUSE_MILLIS);
-            answer = agent.send(trouble, "PUT", path, new UrlQuery(), body);
+            Thread.sleep(RETRY_DELAY_MILLIS);
+            response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
         }
-        AclKind.TOKEN.show(agent.ok(trouble, answer), flags, terminal);
+        AclKind.TOKEN.show(agent.requireOk(errorPrefix, response), flags, terminal);
         if (!flags.isJson()) {
-            terminal.complain(
+            terminal.printError(
                     """
                     Store the SecretID securely. It grants full access to the cluster. Next steps:
                       export CONSUL_HTTP_TOKEN=SECRETID
@@ -65,7 +67,7 @@ final class AclCommands {
 
     static void setAgentToken(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 2) {
-            throw CommandException.misuse(
+            throw CommandException.usageError(
                     "Expected two arguments: the type and the SecretID of the token");
         }
         String type = flags.arguments().getFirst();
@@ -73,7 +75,7 @@ final class AclCommands {
                 "Failed to set ACL token \"%s\"".formatted(type),
                 UrlQuery.path("/v1/agent/token/", type),
                 Map.of("Token", flags.arguments().getLast()));
-        terminal.say("ACL token \"%s\" set successfully".formatted(type));
+        terminal.println("ACL token \"%s\" set successfully".formatted(type));
     }
 
     static void denials(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -82,95 +84,99 @@ final class AclCommands {
                 "/v1/acl/denials",
                 all -> {
                     if (all.isEmpty()) {
-                        terminal.complain("No requests have been denied since the agent started.");
+                        terminal.printError(
+                                "No requests have been denied since the agent started.");
                         return;
                     }
                     var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");
-                    for (JsonNode each : all) {
-                        String accessor = each.path("AccessorID").asText();
+                    for (JsonNode denial : all) {
+                        String accessor = denial.path("AccessorID").asText();
                         boolean anonymous = accessor.equals(AclKind.WELL_KNOWN.get("anonymous"));
                         table.row(
-                                each.path("Count").asText(),
-                                each.path("SecondsAgo").asText() + "s ago",
+                                denial.path("Count").asText(),
+                                denial.path("SecondsAgo").asText() + "s ago",
                                 anonymous ? "anonymous" : accessor,
-                                each.path("Rule").asText());
+                                denial.path("Rule").asText());
                     }
-                    terminal.say(table.text());
+                    terminal.println(table.text());
                 });
     }
 
     static void replication(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Error querying ACL replication";
+        String errorPrefix = "Error querying ACL replication";
         String path = "/v1/acl/replication";
         if (flags.isGiven("accept")) {
-            agent.call(trouble, "PUT", path, new UrlQuery());
-            terminal.say(
+            agent.call(errorPrefix, "PUT", path, new UrlQuery());
+            terminal.println(
                     "Replication will resume from the current state of the source datacenter.");
             return;
         }
-        JsonNode status = agent.getJson(trouble, path);
+        JsonNode status = agent.getJson(errorPrefix, path);
         if (flags.isJson()) {
-            terminal.sayJson(status);
+            terminal.printJson(status);
             return;
         }
         String source = status.path("SourceDatacenter").asText();
         if (source.isEmpty()) {
-            terminal.say("ACL replication is not enabled in this datacenter.");
+            terminal.println("ACL replication is not enabled in this datacenter.");
             return;
         }
-        boolean isKnown = !status.path("LastSuccess").asText().startsWith("0001");
+        boolean hasSynced = !status.path("LastSuccess").asText().startsWith("0001");
         long age = status.path("SecondsAgo").asLong();
-        terminal.say(
-                (isKnown
+        terminal.println(
+                (hasSynced
                                 ? "Replicating from %s. The last successful sync was %d s ago."
                                 : "No successful sync from %s since the leader was elected %d s ago. The "
                                         + "age of the replicated data is unknown.")
                         .formatted(source, age));
         String error = status.path("LastErrorMessage").asText();
         if (!error.isEmpty()) {
-            terminal.say("Last error: " + error);
+            terminal.println("Last error: " + error);
         }
         for (JsonNode conflict : status.path("Conflicts")) {
-            terminal.say("Not replicated: " + conflict.asText());
+            terminal.println("Not replicated: " + conflict.asText());
         }
     }
 
     static void check(Flags flags, Terminal terminal, AgentConnection agent) {
-        List<String> words = flags.arguments();
-        if (words.isEmpty() || words.size() > 2) {
-            throw CommandException.misuse(
+        List<String> args = flags.arguments();
+        if (args.isEmpty() || args.size() > 2) {
+            throw CommandException.usageError(
                     "Expected RESOURCE:ACCESS and an optional name, such as service:write web");
         }
-        Permission right = right(words.getFirst(), words.size() == 2 ? words.get(1) : "");
-        boolean other = flags.isGiven("id") || flags.isGiven("accessor-id");
-        String trouble =
+        Permission permission =
+                parsePermission(args.getFirst(), args.size() == 2 ? args.get(1) : "");
+        boolean hasTokenId = flags.isGiven("id") || flags.isGiven("accessor-id");
+        String errorPrefix =
                 "Error reading the token given by "
-                        + (other ? "-id" : "-token or CONSUL_HTTP_TOKEN");
-        String id = other ? AclKind.TOKEN.id(flags, agent, trouble) : "self";
+                        + (hasTokenId ? "-id" : "-token or CONSUL_HTTP_TOKEN");
+        String id = hasTokenId ? AclKind.TOKEN.resolveId(flags, agent, errorPrefix) : "self";
         JsonNode token =
-                agent.getJson(trouble, AclKind.TOKEN.path(id), new UrlQuery().add("expanded", ""));
+                agent.getJson(
+                        errorPrefix, AclKind.TOKEN.path(id), new UrlQuery().add("expanded", ""));
         var all = new ArrayList<Rule>();
         for (JsonNode policy : token.path("ExpandedPolicies")) {
             all.addAll(Rule.parse(policy.path("Rules").asText()));
         }
         boolean allowed = token.path("AgentACLDefaultPolicy").asText().equals("allow");
         CompiledPolicy rules = CompiledPolicy.of(all, allowed);
-        Rule deciding = rules.decidingRule(right);
+        Rule deciding = rules.decidingRule(permission);
         String source = "the default policy";
         for (JsonNode policy : token.path("ExpandedPolicies")) {
             if (Rule.parse(policy.path("Rules").asText()).contains(deciding)) {
                 source = "policy \"%s\": %s".formatted(policy.path("Name").asText(), deciding);
             }
         }
-        String answer =
-                "%s: %s, by %s".formatted(right, rules.allows(right) ? "yes" : "no", source);
-        if (!rules.allows(right)) {
-            throw new CommandException(answer, 2);
+        String verdict =
+                "%s: %s, by %s"
+                        .formatted(permission, rules.allows(permission) ? "yes" : "no", source);
+        if (!rules.allows(permission)) {
+            throw new CommandException(verdict, 2);
         }
-        terminal.say(answer);
+        terminal.println(verdict);
     }
 
-    private static Permission right(String word, String name) {
+    private static Permission parsePermission(String word, String name) {
         String[] parts = word.split(":", 2);
         Resource resource = Resource.of(parts[0]).orElse(null);
         AccessLevel access = parts.length == 2 ? AccessLevel.of(parts[1]).orElse(null) : null;

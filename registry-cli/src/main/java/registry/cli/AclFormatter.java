@@ -67,7 +67,7 @@ final class AclFormatter {
 
     private static String grant(JsonNode grant) {
         if (grant.has("ServiceName")) {
-            String datacenters = texts(grant.path("Datacenters"), "all");
+            String datacenters = join(grant.path("Datacenters"), "all");
             return grant.path("ServiceName").asText() + " (Datacenters: " + datacenters + ")";
         }
         if (grant.has("NodeName")) {
@@ -81,14 +81,14 @@ final class AclFormatter {
         return grant.path("ID").asText() + " - " + grant.path("Name").asText();
     }
 
-    private static String texts(JsonNode list, String none) {
+    private static String join(JsonNode list, String ifEmpty) {
         var texts = new ArrayList<String>();
         list.forEach(each -> texts.add(each.asText()));
-        return texts.isEmpty() ? none : String.join(", ", texts);
+        return texts.isEmpty() ? ifEmpty : String.join(", ", texts);
     }
 
     /** Formats a role, or a policy with its rules. */
-    static String object(JsonNode object, boolean meta) {
+    static String policyOrRole(JsonNode object, boolean meta) {
         List<String> lines = lines(object, meta);
         lines.add(1, line(14, "Name", object.path("Name").asText()));
         if (object.has("Rules")) {
@@ -99,7 +99,7 @@ final class AclFormatter {
     }
 
     /** Formats a policy or role as a list entry: its name, followed by its indented fields. */
-    static String listed(JsonNode object, boolean meta) {
+    static String listEntry(JsonNode object, boolean meta) {
         return object.path("Name").asText()
                 + ":\n"
                 + INDENT
@@ -111,7 +111,7 @@ final class AclFormatter {
         lines.add(line(14, "ID", object.path("ID").asText()));
         lines.add(line(14, "Description", object.path("Description").asText()));
         if (object.has("Datacenters") || object.has("Rules")) {
-            lines.add(line(14, "Datacenters", texts(object.path("Datacenters"), "")));
+            lines.add(line(14, "Datacenters", join(object.path("Datacenters"), "")));
         }
         addMeta(lines, 14, object, meta);
         addGrants(lines, object);

@@ -54,8 +54,8 @@ enum AclKind {
         } else {
             body.put("Name", flags.get("name"));
         }
-        String trouble = "Failed to create new " + this;
-        show(agent.putJson(trouble, "/v1/acl/" + this, body), flags, terminal);
+        String errorPrefix = "Failed to create new " + this;
+        show(agent.putJson(errorPrefix, "/v1/acl/" + this, body), flags, terminal);
     }
 
     private static void addToken(ObjectNode body, Flags flags) {
@@ -72,17 +72,17 @@ enum AclKind {
     }
 
     void delete(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Error deleting " + this;
-        String id = id(flags, agent, trouble);
-        agent.call(trouble, "DELETE", path(id), new UrlQuery());
+        String errorPrefix = "Error deleting " + this;
+        String id = resolveId(flags, agent, errorPrefix);
+        agent.call(errorPrefix, "DELETE", path(id), new UrlQuery());
         String noun = name().charAt(0) + toString().substring(1);
-        terminal.say("%s \"%s\" deleted successfully".formatted(noun, id));
+        terminal.println("%s \"%s\" deleted successfully".formatted(noun, id));
     }
 
     void list(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Failed to retrieve the %s list".formatted(this);
+        String errorPrefix = "Failed to retrieve the %s list".formatted(this);
         agent.show(
-                trouble,
+                errorPrefix,
                 "/v1/acl/" + plural,
                 all -> {
                     boolean meta = flags.isOn("meta");
@@ -91,36 +91,36 @@ enum AclKind {
                         blocks.add(
                                 this == TOKEN
                                         ? AclFormatter.token(each, meta)
-                                        : AclFormatter.listed(each, meta));
+                                        : AclFormatter.listEntry(each, meta));
                     }
-                    terminal.say(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
+                    terminal.println(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
                 });
     }
 
     void read(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Error reading " + this;
-        String id = flags.isOn("self") ? "self" : id(flags, agent, trouble);
-        show(agent.call(trouble, "GET", path(id), new UrlQuery()), flags, terminal);
+        String errorPrefix = "Error reading " + this;
+        String id = flags.isOn("self") ? "self" : resolveId(flags, agent, errorPrefix);
+        show(agent.call(errorPrefix, "GET", path(id), new UrlQuery()), flags, terminal);
     }
 
     void update(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
-        String trouble = "Failed to update " + this;
-        String id = id(flags, agent, trouble);
-        JsonNode before = agent.getJson(trouble, path(id));
+        String errorPrefix = "Failed to update " + this;
+        String id = resolveId(flags, agent, errorPrefix);
+        JsonNode existing = agent.getJson(errorPrefix, path(id));
         ObjectNode body = body(flags, terminal);
         if (this != TOKEN) {
             boolean renamed = flags.isGiven("id") && flags.isGiven("name");
-            body.put("Name", renamed ? flags.get("name") : before.path("Name").asText());
+            body.put("Name", renamed ? flags.get("name") : existing.path("Name").asText());
         }
-        keep(flags, before, body);
-        show(agent.putJson(trouble, path(id), body), flags, terminal);
+        mergeExisting(flags, existing, body);
+        show(agent.putJson(errorPrefix, path(id), body), flags, terminal);
     }
 
     /**
      * Copies the existing fields that the update preserves into {@code body}. A token keeps every
      * field that no flag replaces. A policy or role is merged unless {@code -no-merge} is set.
      */
-    private void keep(Flags flags, JsonNode before, ObjectNode body) {
+    private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         Map<String, List<String>> lists =
                 Map.of(
                         "Policies", List.of("merge-policies", "policy-id", "policy-name"),
@@ -130,9 +130,9 @@ enum AclKind {
                         "NodeIdentities", List.of("merge-node-identities", "node-identity"),
                         "TemplatedPolicies", List.of("", "templated-policy"));
         boolean merges = this != TOKEN && !flags.isOn("no-merge");
-        before.properties()
-                .forEach(member -> {
-                    List<String> options = lists.get(member.getKey());
+        existing.properties()
+                .forEach(field -> {
+                    List<String> options = lists.get(field.getKey());
                     if (options == null) {
                         return;
                     }
@@ -142,21 +142,21 @@ enum AclKind {
                                             || options.stream().skip(1).noneMatch(flags::isGiven)
                                     : merges;
                     if (kept) {
-                        member.getValue().forEach(body.withArray(member.getKey())::add);
+                        field.getValue().forEach(body.withArray(field.getKey())::add);
                     }
                 });
-        for (String member : List.of("Description", "Rules", "Datacenters")) {
-            if ((merges || this == TOKEN) && !body.has(member) && before.has(member)) {
-                body.set(member, before.get(member));
+        for (String field : List.of("Description", "Rules", "Datacenters")) {
+            if ((merges || this == TOKEN) && !body.has(field) && existing.has(field)) {
+                body.set(field, existing.get(field));
             }
         }
         if (this == TOKEN) {
-            body.put("Local", before.path("Local").asBoolean());
+            body.put("Local", existing.path("Local").asBoolean());
         }
     }
 
     /** Returns the full ID of the object that the flags select by ID, unique ID prefix or name. */
-    String id(Flags flags, AgentConnection agent, String trouble) {
+    String resolveId(Flags flags, AgentConnection agent, String errorPrefix) {
         String id = flags.get("id", flags.get("accessor-id"));
         id = WELL_KNOWN.getOrDefault(id, id);
         if (id.length() == 36) {
@@ -170,7 +170,7 @@ enum AclKind {
                             : "Must specify either the -id or -name parameters");
         }
         var found = new ArrayList<String>();
-        for (JsonNode each : agent.getJson(trouble, "/v1/acl/" + plural)) {
+        for (JsonNode each : agent.getJson(errorPrefix, "/v1/acl/" + plural)) {
             String other = each.path(this == TOKEN ? "AccessorID" : "ID").asText();
             if (name.isEmpty() ? other.startsWith(id) : each.path("Name").asText().equals(name)) {
                 found.add(other);
@@ -178,22 +178,23 @@ enum AclKind {
         }
         if (found.size() != 1) {
             String count = found.isEmpty() ? "no" : "more than one";
-            String which = name.isEmpty() ? id : name;
-            throw new CommandException("%s: %s %s \"%s\"".formatted(trouble, count, this, which));
+            String selector = name.isEmpty() ? id : name;
+            throw new CommandException(
+                    "%s: %s %s \"%s\"".formatted(errorPrefix, count, this, selector));
         }
         return found.getFirst();
     }
 
-    void show(Response answer, Flags flags, Terminal terminal) {
-        JsonNode object = Json.tree(answer.body());
+    void show(Response response, Flags flags, Terminal terminal) {
+        JsonNode object = Json.tree(response.body());
         if (flags.isJson()) {
-            terminal.sayJson(object);
+            terminal.printJson(object);
         } else {
             boolean meta = flags.isOn("meta");
-            terminal.say(
+            terminal.println(
                     this == TOKEN
                             ? AclFormatter.token(object, meta)
-                            : AclFormatter.object(object, meta));
+                            : AclFormatter.policyOrRole(object, meta));
         }
     }
 
@@ -209,9 +210,9 @@ enum AclKind {
         if (flags.isGiven("valid-datacenter")) {
             flags.all("valid-datacenter").forEach(body.putArray("Datacenters")::add);
         }
-        link(body, "Policies", flags, "policy");
-        link(body, "Roles", flags, "role");
-        for (String identity : given(flags, "service-identity")) {
+        addLinks(body, "Policies", flags, "policy");
+        addLinks(body, "Roles", flags, "role");
+        for (String identity : flagValues(flags, "service-identity")) {
             String[] parts = identity.split(":", 2);
             ObjectNode service =
                     body.withArray("ServiceIdentities").addObject().put("ServiceName", parts[0]);
@@ -228,7 +229,7 @@ enum AclKind {
                 template.putObject("TemplateVariables").put("Name", parts[1]);
             }
         }
-        for (String identity : given(flags, "node-identity")) {
+        for (String identity : flagValues(flags, "node-identity")) {
             String[] parts = identity.split(":", -1);
             if (parts.length != 2) {
                 throw new CommandException(
@@ -243,16 +244,16 @@ enum AclKind {
         return body;
     }
 
-    private static void link(ObjectNode body, String member, Flags flags, String option) {
-        for (String id : given(flags, option + "-id")) {
-            body.withArray(member).addObject().put("ID", id);
+    private static void addLinks(ObjectNode body, String field, Flags flags, String option) {
+        for (String id : flagValues(flags, option + "-id")) {
+            body.withArray(field).addObject().put("ID", id);
         }
-        for (String name : given(flags, option + "-name")) {
-            body.withArray(member).addObject().put("Name", name);
+        for (String name : flagValues(flags, option + "-name")) {
+            body.withArray(field).addObject().put("Name", name);
         }
     }
 
-    private static List<String> given(Flags flags, String option) {
+    private static List<String> flagValues(Flags flags, String option) {
         return flags.inOrder(Set.of(option, "append-" + option));
     }
 }

@@ -39,11 +39,11 @@ import registry.common.tls.TlsFiles;
  * errorPrefix} argument.
  */
 final class AgentConnection implements AutoCloseable {
-    private static final Duration PATIENCE = Duration.ofMinutes(11);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
 
-    private static final Duration JUDGED = Duration.ofSeconds(5);
+    private static final Duration SUMMARY_TIMEOUT = Duration.ofSeconds(5);
     private static final String CONNECT_FAILED = "Error connecting to Consul agent";
-    private static final String NO_AGENT =
+    private static final String CONNECTION_REFUSED_HINT =
             "\nCheck that the agent is running, or set its address with -http-addr.";
 
     private final Flags flags;
@@ -82,10 +82,10 @@ final class AgentConnection implements AutoCloseable {
         if (!token.isEmpty()) {
             headers.put("X-Consul-Token", token);
         }
-        String account = terminal.variable("CONSUL_HTTP_AUTH");
-        if (!account.isEmpty()) {
+        String credentials = terminal.variable("CONSUL_HTTP_AUTH");
+        if (!credentials.isEmpty()) {
             byte[] text =
-                    (account.contains(":") ? account : account + ":")
+                    (credentials.contains(":") ? credentials : credentials + ":")
                             .getBytes(StandardCharsets.UTF_8);
             headers.put("Authorization", "Basic " + Base64.getEncoder().encodeToString(text));
         }
@@ -135,9 +135,9 @@ final class AgentConnection implements AutoCloseable {
         return path.isEmpty() ? null : new TlsFile(isGiven ? "-" + flag : variable, Path.of(path));
     }
 
-    private boolean isTrue(String variable, boolean absent) {
+    private boolean isTrue(String variable, boolean defaultValue) {
         String text = terminal.variable(variable);
-        Boolean value = text.isEmpty() ? Boolean.valueOf(absent) : GoBool.parse(text);
+        Boolean value = text.isEmpty() ? Boolean.valueOf(defaultValue) : GoBool.parse(text);
         if (value == null) {
             throw new CommandException(
                     "%s: %s: \"%s\", expected true or false"
@@ -168,15 +168,15 @@ final class AgentConnection implements AutoCloseable {
                         .formatted(CONNECT_FAILED, text));
     }
 
-    JsonNode getJson(String trouble, String path) {
-        return getJson(trouble, path, new UrlQuery());
+    JsonNode getJson(String errorPrefix, String path) {
+        return getJson(errorPrefix, path, new UrlQuery());
     }
 
-    JsonNode getJson(String trouble, String path, UrlQuery urlQuery) {
+    JsonNode getJson(String errorPrefix, String path, UrlQuery urlQuery) {
         try {
-            return FastJsonParser.read(call(trouble, "GET", path, urlQuery).body());
+            return FastJsonParser.read(call(errorPrefix, "GET", path, urlQuery).body());
         } catch (UncheckedIOException e) {
-            throw new CommandException(trouble + ": " + e.getMessage());
+            throw new CommandException(errorPrefix + ": " + e.getMessage());
         }
     }
 
@@ -187,68 +187,68 @@ final class AgentConnection implements AutoCloseable {
      * @param path the API path, optionally followed by a JSON pointer that selects a part of the
      *     response, as in {@code /v1/agent/self#/Stats}
      */
-    void show(String trouble, String path, Consumer<JsonNode> text) {
+    void show(String errorPrefix, String path, Consumer<JsonNode> formatter) {
         String[] parts = path.split("#", 2);
-        JsonNode answer = getJson(trouble, parts[0]).at(parts.length < 2 ? "" : parts[1]);
+        JsonNode response = getJson(errorPrefix, parts[0]).at(parts.length < 2 ? "" : parts[1]);
         if (flags.isJson()) {
-            terminal.sayJson(answer);
+            terminal.printJson(response);
         } else {
-            text.accept(answer);
+            formatter.accept(response);
         }
     }
 
-    Response putJson(String trouble, String path, Object body) {
-        return call(trouble, "PUT", path, new UrlQuery(), Json.write(body));
+    Response putJson(String errorPrefix, String path, Object body) {
+        return call(errorPrefix, "PUT", path, new UrlQuery(), Json.write(body));
     }
 
     /** Sends a request without a body, and fails unless the status is 200. */
-    Response call(String trouble, String method, String path, UrlQuery urlQuery) {
-        return call(trouble, method, path, urlQuery, new byte[0]);
+    Response call(String errorPrefix, String method, String path, UrlQuery urlQuery) {
+        return call(errorPrefix, method, path, urlQuery, new byte[0]);
     }
 
     /** Sends a request, and fails unless the status is 200. */
-    Response call(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
-        return ok(trouble, send(trouble, method, path, urlQuery, body));
+    Response call(String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
+        return requireOk(errorPrefix, send(errorPrefix, method, path, urlQuery, body));
     }
 
     /** Sends a request and returns the response regardless of its status. */
-    Response send(String trouble, String method, String path, UrlQuery urlQuery, byte[] body) {
-        return send(trouble, method, path, urlQuery, body, PATIENCE);
+    Response send(String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
+        return send(errorPrefix, method, path, urlQuery, body, REQUEST_TIMEOUT);
     }
 
     Response send(
-            String trouble,
+            String errorPrefix,
             String method,
             String path,
             UrlQuery urlQuery,
             byte[] body,
             Duration timeout) {
         Exchange sent = (to, target) -> to.send(method, target, body, timeout);
-        return exchange(trouble, method, path, urlQuery, sent);
+        return exchange(errorPrefix, method, path, urlQuery, sent);
     }
 
     /**
      * Streams the response body to {@code to} if the status is 200. Returns the response regardless
      * of its status.
      */
-    Response download(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
+    Response download(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
         return exchange(
-                trouble, "GET", path, urlQuery, (from, target) -> from.download(target, to));
+                errorPrefix, "GET", path, urlQuery, (from, target) -> from.download(target, to));
     }
 
     /**
      * Streams the response body to {@code to} until the agent closes it. Fails unless the status is
      * 200.
      */
-    Response follow(String trouble, String path, UrlQuery urlQuery, OutputStream to) {
+    Response follow(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
         Exchange followed = (from, target) -> from.follow(target, to);
-        return ok(trouble, exchange(trouble, "GET", path, urlQuery, followed));
+        return requireOk(errorPrefix, exchange(errorPrefix, "GET", path, urlQuery, followed));
     }
 
     /** Uploads a file with PUT, and fails unless the status is 200. */
-    Response upload(String trouble, String path, Path file) {
+    Response upload(String errorPrefix, String path, Path file) {
         Exchange uploaded = (to, target) -> to.upload(target, file);
-        return ok(trouble, exchange(trouble, "PUT", path, new UrlQuery(), uploaded));
+        return requireOk(errorPrefix, exchange(errorPrefix, "PUT", path, new UrlQuery(), uploaded));
     }
 
     private interface Exchange {
@@ -257,7 +257,7 @@ final class AgentConnection implements AutoCloseable {
     }
 
     private Response exchange(
-            String trouble, String method, String path, UrlQuery urlQuery, Exchange exchange) {
+            String errorPrefix, String method, String path, UrlQuery urlQuery, Exchange exchange) {
         urlQuery.addIfNotEmpty("dc", flags.get("datacenter"))
                 .addIf(flags.isOn("stale"), "stale", "");
         String target = path + urlQuery.encoded();
@@ -270,18 +270,19 @@ final class AgentConnection implements AutoCloseable {
         } catch (IOException e) {
             String verb = method.charAt(0) + method.substring(1).toLowerCase(Locale.ROOT);
             URI to = agent.agent();
-            String why = reason(e, to) + (e instanceof ConnectException ? NO_AGENT : "");
+            String cause =
+                    reason(e, to) + (e instanceof ConnectException ? CONNECTION_REFUSED_HINT : "");
             throw new CommandException(
-                    "%s: %s \"%s%s\": %s".formatted(trouble, verb, to, target, why));
+                    "%s: %s \"%s%s\": %s".formatted(errorPrefix, verb, to, target, cause));
         }
     }
 
     /** Returns the health summary, or an empty object if it is unavailable. */
     private JsonNode summary() {
         try {
-            Response answer = client().get("/v1/health/summary", JUDGED);
-            if (answer.isOk()) {
-                return FastJsonParser.read(answer.body());
+            Response response = client().get("/v1/health/summary", SUMMARY_TIMEOUT);
+            if (response.isOk()) {
+                return FastJsonParser.read(response.body());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -292,65 +293,70 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /** Prints a warning if ACL filtering may be the reason for an empty result. */
-    void explainNothing() {
+    void warnIfFiltered() {
         if (!summary().path("Complete").asBoolean(true)) {
-            terminal.complain("Results may be filtered by ACLs" + hint());
+            terminal.printError("Results may be filtered by ACLs" + missingTokenHint());
         }
     }
 
-    private String hint() {
+    private String missingTokenHint() {
         return isAnonymous ? " (no token was sent): set CONSUL_HTTP_TOKEN or use -token" : "";
     }
 
     /**
      * Returns the response if its status is 200. Otherwise fails, with advice for common errors.
      */
-    Response ok(String trouble, Response answer) {
-        if (answer.status() != 200) {
+    Response requireOk(String errorPrefix, Response response) {
+        if (response.status() != 200) {
             throw new CommandException(
                     "%s: Unexpected response code: %d (%s)%s"
-                            .formatted(trouble, answer.status(), answer.text(), advice(answer)));
+                            .formatted(
+                                    errorPrefix,
+                                    response.status(),
+                                    response.text(),
+                                    advice(response)));
         }
-        return answer;
+        return response;
     }
 
-    private String advice(Response refusal) {
-        if (refusal.text().contains("ACL not found")) {
+    private String advice(Response response) {
+        if (response.text().contains("ACL not found")) {
             return "\nThe token does not exist. It may have been deleted or may have expired.";
         }
-        if (refusal.text().contains("reset index")) {
+        if (response.text().contains("reset index")) {
             return "\nIf the bootstrap token is lost, write the reset index to the file "
                     + "acl-bootstrap-reset in the leader's data directory and try again.";
         }
-        if (refusal.status() == 403 && isAnonymous) {
-            return "\nThis request requires an ACL token" + hint();
+        if (response.status() == 403 && isAnonymous) {
+            return "\nThis request requires an ACL token" + missingTokenHint();
         }
-        return refusal.text().contains("No cluster leader")
+        return response.text().contains("No cluster leader")
                 ? ("\n" + summary().path("Message").asText()).stripTrailing()
                 : "";
     }
 
     /** Describes a network failure with the text that Go's net package uses. */
-    static String reason(IOException trouble, URI agent) {
-        if (agent.getScheme().equals("unix") && trouble instanceof ConnectException) {
-            return String.valueOf(trouble.getMessage());
+    static String reason(IOException failure, URI agent) {
+        if (agent.getScheme().equals("unix") && failure instanceof ConnectException) {
+            return String.valueOf(failure.getMessage());
         }
         GoUrl url = GoUrl.parse(agent.toString());
         String host = url.host();
         int port = url.port();
-        String message = String.valueOf(trouble.getMessage());
-        return switch (trouble) {
+        String message = String.valueOf(failure.getMessage());
+        return switch (failure) {
             case UnknownHostException e -> "dial tcp: lookup %s: no such host".formatted(host);
             case SocketTimeoutException e when message.startsWith("Connect") ->
-                    "dial tcp %s:%d: i/o timeout".formatted(literal(host), port);
+                    "dial tcp %s:%d: i/o timeout".formatted(resolveAddress(host), port);
             case SocketTimeoutException e -> "context deadline exceeded";
             case ConnectException e ->
-                    "dial tcp %s:%d: connect: connection refused".formatted(literal(host), port);
+                    "dial tcp %s:%d: connect: connection refused"
+                            .formatted(resolveAddress(host), port);
             default -> message.contains("end of file") ? "EOF" : message;
         };
     }
 
-    private static String literal(String host) {
+    private static String resolveAddress(String host) {
         try {
             String address = InetAddress.getByName(host).getHostAddress();
             return address.contains(":") ? "[" + address + "]" : address;

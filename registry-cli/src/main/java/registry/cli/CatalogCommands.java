@@ -12,7 +12,7 @@ import registry.common.client.UrlQuery;
 
 /** The {@code registry catalog} subcommands. */
 final class CatalogCommands {
-    private static final int SHORT_ID = 8;
+    private static final int SHORT_ID_LENGTH = 8;
 
     private CatalogCommands() {}
 
@@ -21,7 +21,7 @@ final class CatalogCommands {
                 "Error listing datacenters",
                 "/v1/catalog/datacenters",
                 names -> {
-                    names.forEach(name -> terminal.say(name.asText()));
+                    names.forEach(name -> terminal.println(name.asText()));
                 });
     }
 
@@ -40,24 +40,26 @@ final class CatalogCommands {
             nodes.putIfAbsent(node.path("Node").asText(), node);
         }
         if (flags.isJson()) {
-            terminal.sayJson(nodes.values());
+            terminal.printJson(nodes.values());
         } else if (nodes.isEmpty()) {
-            terminal.complain("No nodes match the given query - try expanding your search.");
-            agent.explainNothing();
+            terminal.printError("No nodes match the given query - try expanding your search.");
+            agent.warnIfFiltered();
         } else {
-            terminal.say(table(nodes.values(), flags.isOn("detailed")));
+            terminal.println(table(nodes.values(), flags.isOn("detailed")));
         }
     }
 
     private static String table(Collection<JsonNode> nodes, boolean detailed) {
-        var head = List.of("Node", "ID", "Address", "DC", "TaggedAddresses", "Meta");
-        var textTable = new TextTable(2).row(detailed ? head : head.subList(0, 4));
+        var header = List.of("Node", "ID", "Address", "DC", "TaggedAddresses", "Meta");
+        var textTable = new TextTable(2).row(detailed ? header : header.subList(0, 4));
         for (JsonNode node : nodes) {
             String id = node.path("ID").asText("");
             var cells =
                     List.of(
                             node.path("Node").asText(""),
-                            detailed || id.length() < SHORT_ID ? id : id.substring(0, SHORT_ID),
+                            detailed || id.length() < SHORT_ID_LENGTH
+                                    ? id
+                                    : id.substring(0, SHORT_ID_LENGTH),
                             node.path("Address").asText(""),
                             node.path("Datacenter").asText(""),
                             pairs(node.path("TaggedAddresses")),
@@ -90,15 +92,15 @@ final class CatalogCommands {
                             add(services, service.path("Service").asText(), service.path("Tags")));
         }
         if (flags.isJson()) {
-            terminal.sayJson(services);
+            terminal.printJson(services);
         } else if (services.isEmpty()) {
-            terminal.complain("No services match the given query - try expanding your search.");
-            agent.explainNothing();
+            terminal.printError("No services match the given query - try expanding your search.");
+            agent.warnIfFiltered();
         } else {
             var textTable = new TextTable(TextTable.WIDE);
             services.forEach((name, tags) ->
                     textTable.row(name, flags.isOn("tags") ? String.join(",", tags) : ""));
-            terminal.say(textTable.text());
+            terminal.println(textTable.text());
         }
     }
 

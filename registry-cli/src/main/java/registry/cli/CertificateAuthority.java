@@ -30,20 +30,20 @@ import registry.common.tls.TlsFiles;
  * @param keyEntry the CA's certificate and private key
  * @param directory the directory for keytool's temporary key store
  */
-record CertificateAuthority(PrivateKeyEntry own, Path directory) {
+record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
     /** Creates a self-signed CA. */
     static CertificateAuthority create(Path directory, Duration validity)
             throws GeneralSecurityException, IOException, InterruptedException {
         var number = new BigInteger(127, new SecureRandom());
-        PrivateKeyEntry own =
-                make(
+        PrivateKeyEntry keyEntry =
+                generate(
                         directory,
                         null,
                         "CN=Registry Agent CA %s, O=Registry, C=US".formatted(number),
                         validity,
                         "bc:critical=ca:true",
                         "ku:critical=keyCertSign,cRLSign");
-        return new CertificateAuthority(own, directory);
+        return new CertificateAuthority(keyEntry, directory);
     }
 
     /**
@@ -53,8 +53,9 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
      */
     static CertificateAuthority read(Path certificate, Path key, Path directory)
             throws GeneralSecurityException, IOException {
-        var own = TlsFiles.loadKeyPair(new TlsFile("-ca", certificate), new TlsFile("-key", key));
-        return new CertificateAuthority(own, directory);
+        var keyEntry =
+                TlsFiles.loadKeyPair(new TlsFile("-ca", certificate), new TlsFile("-key", key));
+        return new CertificateAuthority(keyEntry, directory);
     }
 
     /**
@@ -74,9 +75,9 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
         for (String address : addresses) {
             alternatives.writeBytes(der(0x87, InetAddress.getByName(address).getAddress()));
         }
-        return make(
+        return generate(
                 directory,
-                own,
+                keyEntry,
                 "CN=\"%s\"".formatted(names.getFirst()),
                 validity,
                 "bc:critical=ca:false",
@@ -103,7 +104,7 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
     }
 
     /** Generates a key pair and a certificate, which is self-signed if {@code signer} is null. */
-    private static PrivateKeyEntry make(
+    private static PrivateKeyEntry generate(
             Path directory,
             @Nullable PrivateKeyEntry signer,
             String subject,
@@ -115,8 +116,8 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
         KeyStore store = KeyStore.getInstance("PKCS12");
         store.load(null, null);
         // A temporary directory is accessible only to its owner, which protects the private keys.
-        Path folder = Files.createTempDirectory(directory.toAbsolutePath(), ".keytool");
-        Path file = folder.resolve("store");
+        Path tempDirectory = Files.createTempDirectory(directory.toAbsolutePath(), ".keytool");
+        Path file = tempDirectory.resolve("store");
         try {
             String keytool = System.getProperty("java.home") + "/bin/keytool";
             var command = new ArrayList<>(List.of(keytool, "-J-XX:TieredStopAtLevel=1"));
@@ -138,9 +139,9 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
             var builder = new ProcessBuilder(command).redirectErrorStream(true);
             builder.environment().put("PASSWORD", password);
             Process process = builder.start();
-            byte[] said = process.getInputStream().readAllBytes();
+            byte[] output = process.getInputStream().readAllBytes();
             if (process.waitFor() != 0) {
-                throw new IOException(new String(said, StandardCharsets.UTF_8).strip());
+                throw new IOException(new String(output, StandardCharsets.UTF_8).strip());
             }
             try (InputStream in = Files.newInputStream(file)) {
                 store.load(in, protection.getPassword());
@@ -148,7 +149,7 @@ record CertificateAuthority(PrivateKeyEntry own, Path directory) {
             return (PrivateKeyEntry) store.getEntry("made", protection);
         } finally {
             Files.deleteIfExists(file);
-            Files.delete(folder);
+            Files.delete(tempDirectory);
         }
     }
 }

@@ -31,7 +31,7 @@ final class CommandException extends RuntimeException {
     }
 
     /** Returns an exception for invalid arguments. */
-    static CommandException misuse(String message) {
+    static CommandException usageError(String message) {
         return new CommandException(message, 1, Usage.WITH_MESSAGE);
     }
 
@@ -39,7 +39,7 @@ final class CommandException extends RuntimeException {
      * Returns an exception for invalid arguments that prints the usage to standard output, as
      * Consul does for some commands.
      */
-    static CommandException usageApart(String message) {
+    static CommandException usageErrorOnStdout(String message) {
         return new CommandException(message, 1, Usage.ON_STANDARD_OUTPUT);
     }
 

@@ -17,10 +17,10 @@ import registry.common.os.PrivateFiles;
  * The {@code registry debug} command, which captures diagnostic data from an agent into a zip file.
  */
 final class DebugCommand {
-    private static final Duration LEAST_DURATION = Duration.ofSeconds(10);
-    private static final Duration LEAST_INTERVAL = Duration.ofSeconds(5);
+    private static final Duration MIN_DURATION = Duration.ofSeconds(10);
+    private static final Duration MIN_INTERVAL = Duration.ofSeconds(5);
 
-    private static final List<String> ONCE =
+    private static final List<String> STATIC_PATHS =
             List.of(
                     "/v1/agent/self",
                     "/v1/agent/host",
@@ -31,7 +31,7 @@ final class DebugCommand {
                     "/v1/catalog/nodes");
 
     /** The endpoints that are captured at every interval. */
-    private static final List<String> REPEATED =
+    private static final List<String> PERIODIC_PATHS =
             List.of("/v1/agent/metrics", "/v1/status/leader", "/debug/pprof/goroutine");
 
     private DebugCommand() {}
@@ -40,10 +40,10 @@ final class DebugCommand {
             throws IOException, InterruptedException {
         Duration duration = flags.duration("duration", "2m");
         Duration interval = flags.duration("interval", "30s");
-        if (duration.compareTo(LEAST_DURATION) < 0) {
+        if (duration.compareTo(MIN_DURATION) < 0) {
             throw invalid("duration must be longer than 10s");
         }
-        if (interval.compareTo(LEAST_INTERVAL) < 0) {
+        if (interval.compareTo(MIN_INTERVAL) < 0) {
             throw invalid("interval must be longer than 5s");
         }
         if (interval.compareTo(duration) > 0) {
@@ -53,23 +53,23 @@ final class DebugCommand {
         Path file = Path.of(name + ".zip");
         agent.getJson("==> Error querying target agent", "/v1/agent/self");
         try (var zip = new ZipOutputStream(PrivateFiles.create(file))) {
-            for (String path : ONCE) {
+            for (String path : STATIC_PATHS) {
                 capture(agent, path, "", zip);
             }
-            long end = System.nanoTime() + duration.toNanos();
-            for (int round = 0; System.nanoTime() < end; round++) {
-                for (String path : REPEATED) {
+            long deadlineNanos = System.nanoTime() + duration.toNanos();
+            for (int round = 0; System.nanoTime() < deadlineNanos; round++) {
+                for (String path : PERIODIC_PATHS) {
                     capture(agent, path, "%03d/".formatted(round), zip);
                 }
-                long left = Math.min(interval.toNanos(), end - System.nanoTime());
-                Thread.sleep(Duration.ofNanos(Math.max(0, left)));
+                long delayNanos = Math.min(interval.toNanos(), deadlineNanos - System.nanoTime());
+                Thread.sleep(Duration.ofNanos(Math.max(0, delayNanos)));
             }
         }
-        terminal.say("Saved debug archive: " + file);
+        terminal.println("Saved debug archive: " + file);
     }
 
-    private static CommandException invalid(String why) {
-        return new CommandException("==> Capture validation failed: " + why);
+    private static CommandException invalid(String reason) {
+        return new CommandException("==> Capture validation failed: " + reason);
     }
 
     /**
@@ -77,16 +77,16 @@ final class DebugCommand {
      * .failed.txt} entry.
      */
     private static void capture(
-            AgentConnection agent, String path, String folder, ZipOutputStream zip)
+            AgentConnection agent, String path, String directory, ZipOutputStream zip)
             throws IOException {
         String stem = path.substring(1).replace("v1/", "").replace('/', '-');
         try {
-            Response answer = agent.send("capture", "GET", path, new UrlQuery(), new byte[0]);
-            boolean text = !answer.header("Content-Type").orElse("").contains("json");
-            String suffix = answer.status() != 200 ? ".failed.txt" : text ? ".txt" : ".json";
-            write(zip, folder + stem + suffix, answer.body());
+            Response response = agent.send("capture", "GET", path, new UrlQuery(), new byte[0]);
+            boolean text = !response.header("Content-Type").orElse("").contains("json");
+            String suffix = response.status() != 200 ? ".failed.txt" : text ? ".txt" : ".json";
+            write(zip, directory + stem + suffix, response.body());
         } catch (CommandException e) {
-            write(zip, folder + stem + ".failed.txt", e.text().getBytes(StandardCharsets.UTF_8));
+            write(zip, directory + stem + ".failed.txt", e.text().getBytes(StandardCharsets.UTF_8));
         }
     }
 

@@ -17,7 +17,7 @@ final class FastJsonParser {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
 
     private final String text;
-    private int at;
+    private int position;
     private int depth;
 
     private FastJsonParser(String text) {
@@ -26,11 +26,11 @@ final class FastJsonParser {
 
     /** Parses JSON with the same results and exceptions as {@link Json#tree}. */
     static JsonNode read(byte[] json) {
-        var plain = new FastJsonParser(new String(json, StandardCharsets.UTF_8));
+        var parser = new FastJsonParser(new String(json, StandardCharsets.UTF_8));
         try {
-            JsonNode value = plain.value();
-            plain.skipBlanks();
-            if (plain.at == plain.text.length()) {
+            JsonNode value = parser.value();
+            parser.skipWhitespace();
+            if (parser.position == parser.text.length()) {
                 return value;
             }
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
@@ -40,8 +40,8 @@ final class FastJsonParser {
     }
 
     private JsonNode value() {
-        skipBlanks();
-        switch (text.charAt(at)) {
+        skipWhitespace();
+        switch (text.charAt(position)) {
             case '{' -> {
                 ObjectNode object = NODES.objectNode();
                 list(
@@ -62,16 +62,17 @@ final class FastJsonParser {
                 return NODES.textNode(string());
             }
             default -> {
-                int from = at;
-                while (at < text.length() && " \t\r\n,]}".indexOf(text.charAt(at)) < 0) {
-                    at++;
+                int from = position;
+                while (position < text.length()
+                        && " \t\r\n,]}".indexOf(text.charAt(position)) < 0) {
+                    position++;
                 }
-                return word(text.substring(from, at));
+                return literal(text.substring(from, position));
             }
         }
     }
 
-    private static JsonNode word(String word) {
+    private static JsonNode literal(String word) {
         return switch (word) {
             case "true", "false" -> NODES.booleanNode(word.equals("true"));
             case "null" -> NODES.nullNode();
@@ -91,7 +92,7 @@ final class FastJsonParser {
         if (++depth > Json.MAX_DEPTH) {
             throw new IllegalArgumentException();
         }
-        at++;
+        position++;
         if (!skip(end)) {
             do {
                 element.run();
@@ -104,7 +105,7 @@ final class FastJsonParser {
     private String string() {
         expect('"');
         var value = new StringBuilder();
-        for (char c = text.charAt(at++); c != '"'; c = text.charAt(at++)) {
+        for (char c = text.charAt(position++); c != '"'; c = text.charAt(position++)) {
             if (c < ' ') {
                 throw new IllegalArgumentException();
             }
@@ -114,10 +115,10 @@ final class FastJsonParser {
     }
 
     private char escaped() {
-        char c = text.charAt(at++);
+        char c = text.charAt(position++);
         if (c == 'u') {
-            at += 4;
-            return (char) HexFormat.fromHexDigits(text, at - 4, at);
+            position += 4;
+            return (char) HexFormat.fromHexDigits(text, position - 4, position);
         }
         return "\"\\/\b\f\n\r\t".charAt("\"\\/bfnrt".indexOf(c));
     }
@@ -133,15 +134,15 @@ final class FastJsonParser {
      * did.
      */
     private boolean skip(char c) {
-        skipBlanks();
-        boolean found = text.charAt(at) == c;
-        at += found ? 1 : 0;
+        skipWhitespace();
+        boolean found = text.charAt(position) == c;
+        position += found ? 1 : 0;
         return found;
     }
 
-    private void skipBlanks() {
-        while (at < text.length() && " \t\r\n".indexOf(text.charAt(at)) >= 0) {
-            at++;
+    private void skipWhitespace() {
+        while (position < text.length() && " \t\r\n".indexOf(text.charAt(position)) >= 0) {
+            position++;
         }
     }
 }

@@ -17,16 +17,16 @@ final class GracefulShutdown implements AutoCloseable {
      *
      * @param timeout the maximum time by which the exit is delayed
      */
-    GracefulShutdown(Duration limit) {
+    GracefulShutdown(Duration timeout) {
         Thread command = Thread.currentThread();
-        hook = new Thread(() -> interrupt(command, limit));
+        hook = new Thread(() -> interrupt(command, timeout));
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
-    private void interrupt(Thread command, Duration limit) {
+    private void interrupt(Thread command, Duration timeout) {
         command.interrupt();
         try {
-            done.await(limit.toMillis(), TimeUnit.MILLISECONDS);
+            done.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

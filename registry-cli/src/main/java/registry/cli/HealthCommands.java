@@ -41,14 +41,14 @@ final class HealthCommands {
                             new UrlQuery(),
                             new byte[0],
                             STATUS_TIMEOUT);
-            summary = FastJsonParser.read(agent.ok(errorPrefix, response).body());
+            summary = FastJsonParser.read(agent.requireOk(errorPrefix, response).body());
         } catch (CommandException e) {
             throw new CommandException(e.text(), UNKNOWN);
         }
         if (flags.isJson()) {
-            terminal.sayJson(summary);
+            terminal.printJson(summary);
         } else {
-            new HealthFormatter(ZonedDateTime.now()).lines(summary).forEach(terminal::say);
+            new HealthFormatter(ZonedDateTime.now()).lines(summary).forEach(terminal::println);
         }
         int code =
                 switch (summary.path("State").asText()) {
@@ -74,7 +74,7 @@ final class HealthCommands {
         JsonNode summary =
                 agent.getJson(WHY_ERROR, SUMMARY_PATH, new UrlQuery().add("service", service));
         if (!summary.path("Leader").asBoolean()) {
-            terminal.complain(
+            terminal.printError(
                     summary.path("Message").asText() + "\n" + HealthFormatter.LAST_KNOWN_STATE);
         }
         JsonNode allChanges = getOrEmpty(agent, HISTORY_PATH, new UrlQuery().add("limit", "1000"));
@@ -97,7 +97,7 @@ final class HealthCommands {
         var text = new HealthFormatter(ZonedDateTime.now());
         new ServiceDiagnosis(service, summary, changes, allChanges, reports, text)
                 .lines()
-                .forEach(terminal::say);
+                .forEach(terminal::println);
     }
 
     /** Performs a stale read of optional data. Returns an empty array unless the status is 200. */
@@ -111,7 +111,7 @@ final class HealthCommands {
     /** Prints the status changes of a check, oldest first. */
     static void history(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 1) {
-            throw CommandException.misuse("A single check ID must be specified.");
+            throw CommandException.usageError("A single check ID must be specified.");
         }
         String id = flags.argument();
         String errorPrefix = "Error reading the history of check \"%s\"".formatted(id);
@@ -119,16 +119,16 @@ final class HealthCommands {
         List<JsonNode> changes =
                 agent.getJson(errorPrefix, HISTORY_PATH, query).valueStream().toList().reversed();
         if (flags.isJson()) {
-            terminal.sayJson(changes);
+            terminal.printJson(changes);
         } else if (changes.isEmpty()) {
-            terminal.complain("No status changes are recorded for check \"%s\".".formatted(id));
+            terminal.printError("No status changes are recorded for check \"%s\".".formatted(id));
         } else {
             var columns = List.of("Time", "Node", "From", "To", "Output");
             var table = new TextTable(2).row(columns);
             for (JsonNode change : changes) {
                 table.row(columns.stream().map(column -> cell(change, column)).toList());
             }
-            terminal.say(table.text());
+            terminal.println(table.text());
         }
     }
 

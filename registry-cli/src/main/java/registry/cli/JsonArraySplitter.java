@@ -9,15 +9,15 @@ import java.util.function.Consumer;
  * memory.
  */
 final class JsonArraySplitter extends OutputStream {
-    private final Consumer<byte[]> each;
+    private final Consumer<byte[]> consumer;
     private final ByteArrayOutputStream element = new ByteArrayOutputStream();
     private int depth;
     private boolean inString;
     private boolean escaped;
 
     /** Creates a splitter that passes the JSON of each element to {@code consumer}. */
-    JsonArraySplitter(Consumer<byte[]> each) {
-        this.each = each;
+    JsonArraySplitter(Consumer<byte[]> consumer) {
+        this.consumer = consumer;
     }
 
     @Override
@@ -27,24 +27,24 @@ final class JsonArraySplitter extends OutputStream {
 
     @Override
     public void write(byte[] bytes, int from, int length) {
-        int begin = from;
-        for (int at = from; at < from + length; at++) {
-            byte b = bytes[at];
+        int start = from;
+        for (int i = from; i < from + length; i++) {
+            byte b = bytes[i];
             if (inString) {
                 inString = b != '"' || escaped;
                 escaped = b == '\\' && !escaped;
             } else if (b == '"') {
                 inString = true;
             } else if (b == '{' || b == '[') {
-                begin = depth++ == 1 ? at : begin;
+                start = depth++ == 1 ? i : start;
             } else if ((b == '}' || b == ']') && --depth == 1) {
-                element.write(bytes, begin, at + 1 - begin);
-                each.accept(element.toByteArray());
+                element.write(bytes, start, i + 1 - start);
+                consumer.accept(element.toByteArray());
                 element.reset();
             }
         }
         if (depth > 1) {
-            element.write(bytes, begin, from + length - begin);
+            element.write(bytes, start, from + length - start);
         }
     }
 }

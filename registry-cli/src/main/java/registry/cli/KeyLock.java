@@ -10,7 +10,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
     static final String FLAGS = "3304740253564472344";
 
     /** The polling interval while a lock-delay is in effect. */
-    private static final Duration DELAYED = Duration.ofSeconds(1);
+    private static final Duration LOCK_DELAY_POLL_INTERVAL = Duration.ofSeconds(1);
 
     @Override
     public void acquire() throws InterruptedException {
@@ -36,13 +36,13 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             // Another client acquired the lock first, or a lock-delay is in effect. Poll, because
             // the end of a lock-delay does not wake blocking queries.
             index = 0;
-            Thread.sleep(DELAYED);
+            Thread.sleep(LOCK_DELAY_POLL_INTERVAL);
         }
     }
 
     @Override
     public void awaitLoss() throws InterruptedException {
-        session.whileHeld(index -> {
+        session.awaitLockLoss(index -> {
             LockSession.Pairs read = session.read(path, false, index);
             String holder = read.list().path(0).path("Session").asText();
             return holder.equals(session.id()) && !session.hasEnded() ? read.index() : -1;

@@ -30,7 +30,7 @@ final class KeyringCommands {
     static void keygen(Flags flags, Terminal terminal, AgentConnection agent) {
         var key = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(key);
-        terminal.say(Base64.getEncoder().encodeToString(key));
+        terminal.println(Base64.getEncoder().encodeToString(key));
     }
 
     static void run(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -41,7 +41,7 @@ final class KeyringCommands {
             throw new CommandException("Only a single action is allowed");
         }
         if (changes.isEmpty() && !lists) {
-            throw CommandException.misuse("");
+            throw CommandException.usageError("");
         }
         if (flags.isOn("local-only") && !lists) {
             throw new CommandException(
@@ -58,7 +58,7 @@ final class KeyringCommands {
             list(flags, terminal, agent, urlQuery);
         } else {
             Change change = changes.getFirst();
-            terminal.say("==> " + change.notice());
+            terminal.println("==> " + change.notice());
             byte[] key = Json.write(Map.of("Key", flags.get(change.flag())));
             agent.call("error", change.method(), PATH, urlQuery, key);
         }
@@ -66,10 +66,10 @@ final class KeyringCommands {
 
     private static void list(
             Flags flags, Terminal terminal, AgentConnection agent, UrlQuery urlQuery) {
-        terminal.say("==> Gathering installed encryption keys...");
+        terminal.println("==> Gathering installed encryption keys...");
         for (JsonNode pool : agent.getJson("error", PATH, urlQuery)) {
-            terminal.say("");
-            terminal.say(
+            terminal.println("");
+            terminal.println(
                     pool.path("WAN").asBoolean()
                             ? "WAN:"
                             : pool.path("Datacenter").asText() + " (LAN):");
@@ -78,7 +78,7 @@ final class KeyringCommands {
                     .properties()
                     .forEach(key -> {
                         String holders = key.getValue().asText();
-                        terminal.say("  %s [%s/%s]".formatted(key.getKey(), holders, nodes));
+                        terminal.println("  %s [%s/%s]".formatted(key.getKey(), holders, nodes));
                     });
         }
     }

@@ -41,14 +41,14 @@ final class KvCommands {
                         .addIf(keys && !separator.isEmpty(), "separator", separator)
                         .addIf(recurse && !keys, "recurse", "");
         if (recurse && !keys && !flags.isJson()) {
-            var between = new AtomicReference<>("");
-            each(
+            var delimiter = new AtomicReference<>("");
+            forEachEntry(
                     agent,
                     key,
                     pair -> {
                         boolean isDetailed = flags.isOn("detailed");
-                        terminal.out().print(between.getAndSet(isDetailed ? "\n" : ""));
-                        terminal.say(
+                        terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
+                        terminal.println(
                                 isDetailed
                                         ? detailed(pair, flags)
                                         : pair.path("Key").asText() + ":" + text(pair, flags));
@@ -60,17 +60,17 @@ final class KvCommands {
             throw new CommandException("Error! No key exists at: " + key);
         }
         if (flags.isJson()) {
-            terminal.sayJson(keys || recurse ? found : found.path(0));
+            terminal.printJson(keys || recurse ? found : found.path(0));
         } else if (keys) {
-            found.forEach(name -> terminal.say(name.asText()));
+            found.forEach(name -> terminal.println(name.asText()));
         } else if (flags.isOn("detailed")) {
-            terminal.say(detailed(found.path(0), flags));
+            terminal.println(detailed(found.path(0), flags));
         } else if (flags.isOn("base64")) {
-            terminal.say(text(found.path(0), flags));
+            terminal.println(text(found.path(0), flags));
         } else {
             // Write the raw bytes, because the value may be binary.
             terminal.out().writeBytes(value(found.path(0)));
-            terminal.say("");
+            terminal.println("");
         }
     }
 
@@ -124,11 +124,11 @@ final class KvCommands {
                         .addIf(acquire, "acquire", session)
                         .addIf(release, "release", session)
                         .addIf(!flags.get("flags", "0").equals("0"), "flags", flags.get("flags"));
-        String trouble =
+        String errorPrefix =
                 cas || acquire || release
                         ? "Error! Did not write to " + key
                         : "Error! Failed writing data";
-        if (!agent.call(trouble, "PUT", path(key), urlQuery, data).text().contains("true")) {
+        if (!agent.call(errorPrefix, "PUT", path(key), urlQuery, data).text().contains("true")) {
             throw new CommandException(
                     acquire
                             ? "Error! Did not acquire lock"
@@ -138,7 +138,7 @@ final class KvCommands {
         }
         String done =
                 acquire ? "Lock acquired on" : release ? "Lock released on" : "Data written to";
-        terminal.say("Success! %s: %s".formatted(done, key));
+        terminal.println("Success! %s: %s".formatted(done, key));
     }
 
     static void remove(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -160,22 +160,24 @@ final class KvCommands {
             throw new CommandException("Cannot specify -modify-index without -cas!");
         }
         var urlQuery = new UrlQuery().addIf(cas, "cas", index).addIf(recurse, "recurse", "");
-        String trouble = "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
-        if (!agent.call(trouble, "DELETE", path(key), urlQuery).text().contains("true") && cas) {
-            throw new CommandException(trouble + ": CAS failed");
+        String errorPrefix =
+                "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
+        if (!agent.call(errorPrefix, "DELETE", path(key), urlQuery).text().contains("true")
+                && cas) {
+            throw new CommandException(errorPrefix + ": CAS failed");
         }
-        terminal.say(
+        terminal.println(
                 (recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
     }
 
     static void export(Flags flags, Terminal terminal, AgentConnection agent) {
         PrintStream out = terminal.out();
-        var between = new AtomicReference<>("[\n");
-        each(
+        var delimiter = new AtomicReference<>("[\n");
+        forEachEntry(
                 agent,
                 key(flags.argument()),
                 pair -> {
-                    out.print(between.getAndSet(",\n"));
+                    out.print(delimiter.getAndSet(",\n"));
                     out.print(
                             "\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
                                     .formatted(
@@ -183,10 +185,11 @@ final class KvCommands {
                                             pair.path("Flags").asText("0")));
                     out.print(pair.path("Value").asText("") + "\"\n\t}");
                 });
-        terminal.say(between.get().equals("[\n") ? "[]" : "\n]");
+        terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
     }
 
-    static void writeAll(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
+    static void importEntries(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
         if (flags.arguments().size() > 1) {
             throw new CommandException(
                     "Error! Too many arguments (expected 1, got %d)"
@@ -197,14 +200,14 @@ final class KvCommands {
         }
         String argument = flags.argument();
         if (!argument.equals("-")) {
-            writeAll(flags, terminal, agent, () -> Terminal.open(argument));
+            importEntries(flags, terminal, agent, () -> Terminal.open(argument));
             return;
         }
         // Copy the input to a file, because it is read twice and may not fit in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
             Files.copy(terminal.in(), copy, StandardCopyOption.REPLACE_EXISTING);
-            writeAll(flags, terminal, agent, () -> Files.newInputStream(copy));
+            importEntries(flags, terminal, agent, () -> Files.newInputStream(copy));
         } finally {
             Files.delete(copy);
         }
@@ -219,15 +222,15 @@ final class KvCommands {
      * Imports in two passes: the first validates the whole input, and the second writes the
      * entries.
      */
-    private static void writeAll(
+    private static void importEntries(
             Flags flags, Terminal terminal, AgentConnection agent, Source source)
             throws IOException {
-        for (boolean isChecked : new boolean[] {false, true}) {
+        for (boolean isWritePass : new boolean[] {false, true}) {
             try (InputStream in = source.open();
                     MappingIterator<JsonNode> entries =
                             Json.mapper().readerFor(JsonNode.class).readValues(in)) {
                 while (entries.hasNextValue()) {
-                    write(flags, terminal, agent, entries.nextValue(), isChecked);
+                    importEntry(flags, terminal, agent, entries.nextValue(), isWritePass);
                 }
             } catch (JsonProcessingException e) {
                 throw new CommandException("Cannot unmarshal data: " + e.getMessage());
@@ -235,25 +238,25 @@ final class KvCommands {
         }
     }
 
-    private static void write(
+    private static void importEntry(
             Flags flags,
             Terminal terminal,
             AgentConnection agent,
             JsonNode entry,
-            boolean isChecked) {
-        String key = folder(key(flags.get("prefix"))) + key(member(entry, "key"));
+            boolean isWritePass) {
+        String key = withTrailingSlash(key(flags.get("prefix"))) + key(field(entry, "key"));
         byte[] value;
         try {
-            value = Base64.getDecoder().decode(member(entry, "value"));
+            value = Base64.getDecoder().decode(field(entry, "value"));
         } catch (IllegalArgumentException e) {
             throw new CommandException("Error base 64 decoding value: " + e.getMessage());
         }
-        if (isChecked) {
-            String number = member(entry, "flags");
+        if (isWritePass) {
+            String number = field(entry, "flags");
             var urlQuery = new UrlQuery().addIf(!Set.of("", "0").contains(number), "flags", number);
-            String trouble = "Error! Failed writing data for key " + key;
-            agent.call(trouble, "PUT", path(key), urlQuery, value);
-            terminal.say("Imported: " + key);
+            String errorPrefix = "Error! Failed writing data for key " + key;
+            agent.call(errorPrefix, "PUT", path(key), urlQuery, value);
+            terminal.println("Imported: " + key);
         }
     }
 
@@ -262,7 +265,7 @@ final class KvCommands {
      * both the output of {@code kv export} and the response of {@code /v1/kv/?recurse} can be
      * imported.
      */
-    private static String member(JsonNode entry, String name) {
+    private static String field(JsonNode entry, String name) {
         return entry.propertyStream()
                 .filter(member -> member.getKey().equalsIgnoreCase(name))
                 .map(member -> member.getValue().asText(""))
@@ -271,33 +274,34 @@ final class KvCommands {
     }
 
     /** Streams the entries under a prefix, which may not fit in memory together. */
-    private static void each(AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
-        Response answer =
+    private static void forEachEntry(
+            AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
+        Response response =
                 agent.download(
                         READ_FAILED,
                         path(prefix),
                         new UrlQuery().add("recurse", ""),
                         new JsonArraySplitter(json -> pairs.accept(FastJsonParser.read(json))));
-        if (answer.status() != 404) {
-            agent.ok(READ_FAILED, answer);
+        if (response.status() != 404) {
+            agent.requireOk(READ_FAILED, response);
         }
     }
 
     /** Returns the entries or keys that match a query, or an empty array if there are none. */
     static JsonNode find(AgentConnection agent, String key, UrlQuery urlQuery) {
-        Response answer = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
-        return answer.status() == 404
+        Response response = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
+        return response.status() == 404
                 ? JsonNodeFactory.instance.arrayNode()
-                : FastJsonParser.read(agent.ok(READ_FAILED, answer).body());
+                : FastJsonParser.read(agent.requireOk(READ_FAILED, response).body());
     }
 
     /** Removes the leading slash, if any, from a key given by the user. */
-    static String key(String typed) {
-        return typed.startsWith("/") ? typed.substring(1) : typed;
+    static String key(String input) {
+        return input.startsWith("/") ? input.substring(1) : input;
     }
 
     /** Appends a slash to a prefix unless it is empty or already ends with one. */
-    static String folder(String prefix) {
+    static String withTrailingSlash(String prefix) {
         return prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
     }
 

@@ -23,19 +23,20 @@ final class LocalAgentCommands {
                     stats.propertyStream()
                             .sorted(Map.Entry.comparingByKey())
                             .forEach(section -> {
-                                terminal.say(section.getKey() + ":");
+                                terminal.println(section.getKey() + ":");
                                 section.getValue()
                                         .propertyStream()
-                                        .map(one -> one.getKey() + " = " + one.getValue().asText())
+                                        .map(stat ->
+                                                stat.getKey() + " = " + stat.getValue().asText())
                                         .sorted()
-                                        .forEach(line -> terminal.say("\t" + line));
+                                        .forEach(line -> terminal.println("\t" + line));
                             });
                 });
     }
 
     static void reload(Flags flags, Terminal terminal, AgentConnection agent) {
         agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery());
-        terminal.say("Configuration reload triggered");
+        terminal.println("Configuration reload triggered");
     }
 
     static void monitor(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -46,7 +47,7 @@ final class LocalAgentCommands {
         // Flush automatically so that each log line appears immediately.
         var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
         agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
-        terminal.complain(
+        terminal.printError(
                 "Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
     }
 
@@ -64,12 +65,12 @@ final class LocalAgentCommands {
             throw new CommandException("Service requires either -enable or -disable");
         }
         if (!enable && !disable) {
-            report(terminal, agent);
+            printMaintenance(terminal, agent);
             return;
         }
-        String what = service.isEmpty() ? "node" : "service";
+        String target = service.isEmpty() ? "node" : "service";
         agent.call(
-                "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", what),
+                "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", target),
                 "PUT",
                 service.isEmpty()
                         ? "/v1/agent/maintenance"
@@ -78,22 +79,23 @@ final class LocalAgentCommands {
                         .add("enable", String.valueOf(enable))
                         .addIfNotEmpty("reason", flags.get("reason")));
         String state = enable ? "enabled" : "disabled";
-        terminal.say(
+        terminal.println(
                 service.isEmpty()
                         ? "Node maintenance is now " + state
                         : "Service maintenance is now %s for \"%s\"".formatted(state, service));
     }
 
-    private static void report(Terminal terminal, AgentConnection agent) {
-        String trouble = "Error querying Consul agent";
-        String node = agent.getJson(trouble, "/v1/agent/self").at("/Config/NodeName").asText("");
-        for (JsonNode check : agent.getJson(trouble, "/v1/agent/checks")) {
+    private static void printMaintenance(Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Error querying Consul agent";
+        String node =
+                agent.getJson(errorPrefix, "/v1/agent/self").at("/Config/NodeName").asText("");
+        for (JsonNode check : agent.getJson(errorPrefix, "/v1/agent/checks")) {
             String id = check.path("CheckID").asText("");
             String reason = check.path("Notes").asText("");
             if (id.equals(HealthCheck.NODE_MAINTENANCE)) {
-                terminal.say("Node:\n  Name:   %s\n  Reason: %s\n".formatted(node, reason));
+                terminal.println("Node:\n  Name:   %s\n  Reason: %s\n".formatted(node, reason));
             } else if (id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
-                terminal.say(
+                terminal.println(
                         "Service:\n  ID:     %s\n  Reason: %s\n"
                                 .formatted(check.path("ServiceID").asText(""), reason));
             }

@@ -25,11 +25,11 @@ final class LockCommand {
     static final String LOCK = ".lock";
 
     private static final int CHILD_FAILED = 2;
-    private static final String LOST = "Lock lost, killing child";
-    private static final String IN_DOUBT =
+    private static final String LOCK_LOST_MESSAGE = "Lock lost, killing child";
+    private static final String RENEWAL_OVERDUE_MESSAGE =
             ("The session was not renewed for %d s and another client may acquire "
                             + "the lock, killing child")
-                    .formatted(LockSession.SAFE.toSeconds());
+                    .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds());
 
     /** The reason for terminating the child early, or null if there is none. */
     private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
@@ -38,9 +38,9 @@ final class LockCommand {
      * The lower bound of {@code -timeout}, so that a free lock is acquired even if the timeout is
      * shorter than a request.
      */
-    private static final Duration ONE_TRY = Duration.ofSeconds(1);
+    private static final Duration MIN_ACQUIRE_TIMEOUT = Duration.ofSeconds(1);
 
-    private static final Duration ENDLESS = Duration.ofNanos(Long.MAX_VALUE);
+    private static final Duration NO_TIMEOUT = Duration.ofNanos(Long.MAX_VALUE);
 
     private final Terminal terminal;
     private final boolean verbose;
@@ -64,32 +64,32 @@ final class LockCommand {
     private void run(Flags flags, AgentConnection agent) throws InterruptedException {
         int holders = flags.number("n", 1, 1);
         int retries = flags.number("monitor-retry", 0, 3);
-        Duration patience = flags.duration(flags.isGiven("timeout") ? "timeout" : "try", "0s");
+        Duration timeout = flags.duration(flags.isGiven("timeout") ? "timeout" : "try", "0s");
         String prefix = KvCommands.key(flags.arguments().getFirst());
-        String below = KvCommands.folder(prefix);
-        List<String> words = flags.arguments().subList(1, flags.arguments().size());
-        String line = String.join(" ", words);
+        String keyPrefix = KvCommands.withTrailingSlash(prefix);
+        List<String> args = flags.arguments().subList(1, flags.arguments().size());
+        String line = String.join(" ", args);
         String name = flags.get("name", "Consul lock for '%s' at '%s'".formatted(line, prefix));
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         ProcessBuilder child =
-                child(shell ? ScriptWatchHandler.inShell(line) : words, flags.isOn("pass-stdin"));
-        say(
+                child(shell ? ScriptWatchHandler.inShell(line) : args, flags.isOn("pass-stdin"));
+        printVerbose(
                 holders == 1
-                        ? "Setting up lock at path: " + below + LOCK
+                        ? "Setting up lock at path: " + keyPrefix + LOCK
                         : "Setting up semaphore (limit %d) at prefix: %s"
                                 .formatted(holders, prefix));
-        say("Attempting lock acquisition");
-        try (var _ = new GracefulShutdown(LockSession.GRACE.multipliedBy(2));
-                var session = LockSession.begin(agent, name, retries, holders == 1)) {
+        printVerbose("Attempting lock acquisition");
+        try (var _ = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
+                var session = LockSession.create(agent, name, retries, holders == 1)) {
             ClusterLock lock =
                     holders == 1
-                            ? new KeyLock(session, KvCommands.path(below + LOCK))
-                            : new SemaphoreLock(session, below, holders);
-            acquire(lock, patience.isZero() ? ENDLESS : patience);
+                            ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
+                            : new SemaphoreLock(session, keyPrefix, holders);
+            acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
             int status = withLock(lock, session, child);
-            if (!IN_DOUBT.equals(reason.get())) {
+            if (!RENEWAL_OVERDUE_MESSAGE.equals(reason.get())) {
                 lock.release();
-                say(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+                printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
             }
             if (status != 0 && flags.isOn("child-exit-code")) {
                 throw new CommandException("", status);
@@ -108,7 +108,7 @@ final class LockCommand {
         return builder;
     }
 
-    private static void acquire(ClusterLock lock, Duration patience) throws InterruptedException {
+    private static void acquire(ClusterLock lock, Duration timeout) throws InterruptedException {
         var acquisition =
                 new FutureTask<Void>(() -> {
                     lock.acquire();
@@ -116,13 +116,15 @@ final class LockCommand {
                 });
         Thread thread = Thread.startVirtualThread(acquisition);
         try {
-            acquisition.get(Math.max(patience.toNanos(), ONE_TRY.toNanos()), TimeUnit.NANOSECONDS);
+            acquisition.get(
+                    Math.max(timeout.toNanos(), MIN_ACQUIRE_TIMEOUT.toNanos()),
+                    TimeUnit.NANOSECONDS);
         } catch (ExecutionException e) {
             cleanUpQuietly(lock);
             throw new CommandException(
                     "Lock acquisition failed: "
-                            + (e.getCause() instanceof CommandException why
-                                    ? why.text()
+                            + (e.getCause() instanceof CommandException cause
+                                    ? cause.text()
                                     : e.getCause()));
         } catch (InterruptedException | TimeoutException e) {
             thread.interrupt();
@@ -147,37 +149,39 @@ final class LockCommand {
     /** Runs the child while monitoring the lock. Returns 2 if the child fails, and otherwise 0. */
     private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
             throws InterruptedException {
-        say("Starting handler");
+        printVerbose("Starting handler");
         Process child;
         try {
             child = builder.start();
         } catch (IOException e) {
-            terminal.complain("Error running handler: " + e.getMessage());
+            terminal.printError("Error running handler: " + e.getMessage());
             return CHILD_FAILED;
         }
         List<Thread> watches =
-                List.of(endAfter(lock::awaitLoss, LOST), endAfter(session::awaitDoubt, IN_DOUBT));
+                List.of(
+                        terminateAfter(lock::awaitLoss, LOCK_LOST_MESSAGE),
+                        terminateAfter(session::awaitRenewalOverdue, RENEWAL_OVERDUE_MESSAGE));
         try {
             int status = child.waitFor();
-            say("Child terminated, releasing lock");
+            printVerbose("Child terminated, releasing lock");
             if (status == 0) {
                 return 0;
             }
             // For a process killed by a signal, the JVM reports 128 plus the signal number.
-            terminal.complain("Error running handler: exit status " + status);
+            terminal.printError("Error running handler: exit status " + status);
             return CHILD_FAILED;
         } catch (InterruptedException e) {
-            String why = reason.get();
-            if (why == null) {
-                say("Shutdown triggered, killing child");
+            String cause = reason.get();
+            if (cause == null) {
+                printVerbose("Shutdown triggered, killing child");
             } else {
-                terminal.complain(why);
+                terminal.printError(cause);
             }
-            end(child);
+            terminate(child);
             return 0;
         } finally {
             watches.forEach(Thread::interrupt);
-            everyone(child).forEach(ProcessHandle::destroyForcibly);
+            processTree(child).forEach(ProcessHandle::destroyForcibly);
         }
     }
 
@@ -190,11 +194,11 @@ final class LockCommand {
      * Starts a thread that terminates the child when {@code wait} returns. Interrupting the thread
      * cancels it.
      */
-    private Thread endAfter(Wait wait, String why) {
+    private Thread terminateAfter(Wait wait, String cause) {
         return Thread.startVirtualThread(() -> {
             try {
                 wait.run();
-                if (reason.compareAndSet(null, why)) {
+                if (reason.compareAndSet(null, cause)) {
                     command.interrupt();
                 }
             } catch (InterruptedException e) {
@@ -203,27 +207,27 @@ final class LockCommand {
         });
     }
 
-    private void end(Process child) throws InterruptedException {
-        say("Terminating child pid " + child.pid());
-        List<ProcessHandle> told = everyone(child).toList();
-        told.forEach(ProcessHandle::destroy);
-        if (!child.waitFor(LockSession.GRACE.toMillis(), TimeUnit.MILLISECONDS)) {
-            say("Child did not exit after grace period");
+    private void terminate(Process child) throws InterruptedException {
+        printVerbose("Terminating child pid " + child.pid());
+        List<ProcessHandle> processes = processTree(child).toList();
+        processes.forEach(ProcessHandle::destroy);
+        if (!child.waitFor(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS)) {
+            printVerbose("Child did not exit after grace period");
         }
-        told.forEach(ProcessHandle::destroyForcibly);
+        processes.forEach(ProcessHandle::destroyForcibly);
         child.waitFor();
     }
 
     /**
      * Returns the child and its descendants, because killing a shell does not kill its children.
      */
-    private static Stream<ProcessHandle> everyone(Process child) {
+    private static Stream<ProcessHandle> processTree(Process child) {
         return Stream.concat(child.descendants(), Stream.of(child.toHandle()));
     }
 
-    private void say(String line) {
+    private void printVerbose(String line) {
         if (verbose) {
-            terminal.say(line);
+            terminal.println(line);
         }
     }
 }

@@ -19,21 +19,21 @@ final class LockSession implements AutoCloseable {
      */
     private static final Duration TTL = Duration.ofSeconds(15);
 
-    private static final Duration RENEWAL = Duration.ofSeconds(3);
+    private static final Duration RENEWAL_INTERVAL = Duration.ofSeconds(3);
 
     /** The time between SIGTERM and SIGKILL when the child process is terminated. */
-    static final Duration GRACE = Duration.ofSeconds(5);
+    static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
      * The time without a successful renewal after which the child must be terminated so that it is
      * gone before the TTL expires.
      */
-    static final Duration SAFE = TTL.minus(GRACE).minusSeconds(1);
+    static final Duration RENEWAL_TIMEOUT = TTL.minus(KILL_GRACE_PERIOD).minusSeconds(1);
 
     /** The wait time of blocking queries. A query returns earlier when the lock changes. */
-    private static final String WAIT = "15s";
+    private static final String BLOCKING_WAIT = "15s";
 
-    private static final Duration PAUSE = Duration.ofSeconds(1);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     private final AgentConnection agent;
     private final String id;
@@ -42,10 +42,10 @@ final class LockSession implements AutoCloseable {
     private volatile boolean ended;
 
     /** The {@link System#nanoTime} at which the last successful renewal was sent. */
-    private volatile long renewed;
+    private volatile long lastRenewalNanos;
 
-    private LockSession(AgentConnection agent, String id, long retries, long begun) {
-        this.renewed = begun;
+    private LockSession(AgentConnection agent, String id, long retries, long startNanos) {
+        this.lastRenewalNanos = startNanos;
         this.agent = agent;
         this.id = id;
         this.retries = retries;
@@ -60,17 +60,18 @@ final class LockSession implements AutoCloseable {
      * @param bindToNode whether the session is invalidated when its node fails; only exclusive
      *     locks are then protected by a lock-delay
      */
-    static LockSession begin(AgentConnection agent, String name, long retries, boolean ofNode) {
-        long begun = System.nanoTime();
+    static LockSession create(
+            AgentConnection agent, String name, long retries, boolean bindToNode) {
+        long startNanos = System.nanoTime();
         Map<String, Object> session =
                 new TreeMap<>(Map.of("Name", name, "TTL", TTL.toSeconds() + "s"));
-        if (!ofNode) {
+        if (!bindToNode) {
             session.put("NodeChecks", List.of());
         }
-        String trouble = "Lock acquisition failed: failed to create session";
-        Response answer = agent.putJson(trouble, "/v1/session/create", session);
-        String id = Json.tree(answer.body()).path("ID").asText();
-        return new LockSession(agent, id, retries, begun);
+        String errorPrefix = "Lock acquisition failed: failed to create session";
+        Response response = agent.putJson(errorPrefix, "/v1/session/create", session);
+        String id = Json.tree(response.body()).path("ID").asText();
+        return new LockSession(agent, id, retries, startNanos);
     }
 
     String id() {
@@ -85,13 +86,13 @@ final class LockSession implements AutoCloseable {
     private void renew() {
         try {
             while (!ended) {
-                Thread.sleep(RENEWAL);
-                long begun = System.nanoTime();
-                Response answer = tryToSend("renew");
-                if (answer != null && answer.status() == 200) {
-                    renewed = begun;
+                Thread.sleep(RENEWAL_INTERVAL);
+                long startNanos = System.nanoTime();
+                Response response = tryToSend("renew");
+                if (response != null && response.status() == 200) {
+                    lastRenewalNanos = startNanos;
                 }
-                ended = answer != null && answer.status() == 404;
+                ended = response != null && response.status() == 404;
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -101,11 +102,11 @@ final class LockSession implements AutoCloseable {
     /**
      * Blocks until renewals have failed for so long that another client may soon acquire the lock.
      */
-    void awaitDoubt() throws InterruptedException {
-        long left = SAFE.toNanos();
-        while (left > 0) {
-            TimeUnit.NANOSECONDS.sleep(left);
-            left = SAFE.toNanos() - (System.nanoTime() - renewed);
+    void awaitRenewalOverdue() throws InterruptedException {
+        long remaining = RENEWAL_TIMEOUT.toNanos();
+        while (remaining > 0) {
+            TimeUnit.NANOSECONDS.sleep(remaining);
+            remaining = RENEWAL_TIMEOUT.toNanos() - (System.nanoTime() - lastRenewalNanos);
         }
     }
 
@@ -116,7 +117,7 @@ final class LockSession implements AutoCloseable {
     private @Nullable Response tryToSend(String verb) {
         try {
             String path = "/v1/session/" + verb + "/" + id;
-            return agent.send("", "PUT", path, new UrlQuery(), new byte[0], RENEWAL);
+            return agent.send("", "PUT", path, new UrlQuery(), new byte[0], RENEWAL_INTERVAL);
         } catch (CommandException e) {
             return null;
         }
@@ -133,43 +134,43 @@ final class LockSession implements AutoCloseable {
                         .add("consistent", "")
                         .addIf(recurse, "recurse", "")
                         .addIf(index != 0, "index", Long.toString(index))
-                        .addIf(index != 0, "wait", WAIT);
-        Response answer = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
-        if (answer.status() == 404) {
-            return new Pairs(answer.index().orElse(0), Json.mapper().createArrayNode());
+                        .addIf(index != 0, "wait", BLOCKING_WAIT);
+        Response response = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
+        if (response.status() == 404) {
+            return new Pairs(response.index().orElse(0), Json.mapper().createArrayNode());
         }
-        agent.ok("failed to read lock", answer);
-        return new Pairs(answer.index().orElse(0), Json.tree(answer.body()));
+        agent.requireOk("failed to read lock", response);
+        return new Pairs(response.index().orElse(0), Json.tree(response.body()));
     }
 
     /** A query that checks whether the lock is still held. */
-    interface Look {
+    interface LockProbe {
         /**
          * Reads the state of the lock.
          *
          * @param index the index to block on, or 0 to read the current state
          * @return the index for the next query, or a negative value if the lock is lost
          */
-        long from(long index);
+        long poll(long index);
     }
 
     /** Blocks until the lock is lost or the retries are exhausted. */
-    void whileHeld(Look look) throws InterruptedException {
+    void awaitLockLoss(LockProbe probe) throws InterruptedException {
         long index = 0;
-        long left = retries;
+        long remaining = retries;
         while (index >= 0) {
             try {
-                index = look.from(index);
-                left = retries;
+                index = probe.poll(index);
+                remaining = retries;
             } catch (CommandException e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
                 }
-                if (left-- <= 0) {
+                if (remaining-- <= 0) {
                     return;
                 }
                 index = 0;
-                Thread.sleep(PAUSE);
+                Thread.sleep(RETRY_DELAY);
             }
         }
     }

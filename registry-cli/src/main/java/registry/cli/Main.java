@@ -32,15 +32,15 @@ public final class Main {
      * The commands that also accept flags after their arguments, which cannot be mistaken for
      * flags.
      */
-    private static final Pattern LENIENT =
+    private static final Pattern TRAILING_FLAG_COMMANDS =
             Pattern.compile("catalog .*|checks history|members|status|why");
 
     // The sections of the top-level help. All other commands are listed as operator commands.
-    private static final List<String> LOOK =
+    private static final List<String> INSPECT_COMMANDS =
             List.of("catalog", "checks", "info", "members", "monitor", "status", "why");
-    private static final List<String> CHANGE =
+    private static final List<String> DATA_COMMANDS =
             List.of("event", "kv", "lock", "maint", "services", "session", "watch");
-    private static final List<String> KEPT =
+    private static final List<String> COMPATIBILITY_COMMANDS =
             List.of("config", "connect", "exec", "intention", "login", "logout");
 
     static final CommandSpecs COMMANDS =
@@ -76,7 +76,8 @@ public final class Main {
         ACTIONS.put("catalog services", CatalogCommands::listServices);
         ACTIONS.put("checks history", HealthCommands::history);
         ACTIONS.put(
-                "config list", ask("kind", "Error listing config entries", "GET", "/v1/config/"));
+                "config list",
+                unsupportedFeature("kind", "Error listing config entries", "GET", "/v1/config/"));
         ACTIONS.put("debug", DebugCommand::run);
         ACTIONS.put("event", MemberCommands::event);
         ACTIONS.put("exec", MemberCommands::exec);
@@ -85,19 +86,26 @@ public final class Main {
         ACTIONS.put("info", LocalAgentCommands::info);
         ACTIONS.put(
                 "intention list",
-                ask("", "Failed to retrieve the intentions list", "GET", "/v1/connect/intentions"));
+                unsupportedFeature(
+                        "",
+                        "Failed to retrieve the intentions list",
+                        "GET",
+                        "/v1/connect/intentions"));
         ACTIONS.put("join", MemberCommands::join);
         ACTIONS.put("keygen", KeyringCommands::keygen);
         ACTIONS.put("keyring", KeyringCommands::run);
         ACTIONS.put("kv delete", KvCommands::remove);
         ACTIONS.put("kv export", KvCommands::export);
         ACTIONS.put("kv get", KvCommands::read);
-        ACTIONS.put("kv import", KvCommands::writeAll);
+        ACTIONS.put("kv import", KvCommands::importEntries);
         ACTIONS.put("kv put", KvCommands::write);
         ACTIONS.put("leave", MemberCommands::leave);
         ACTIONS.put("lock", LockCommand::run);
-        ACTIONS.put("login", ask("method", "Error logging in", "POST", "/v1/acl/login"));
-        ACTIONS.put("logout", ask("", "Error destroying token", "POST", "/v1/acl/logout"));
+        ACTIONS.put(
+                "login", unsupportedFeature("method", "Error logging in", "POST", "/v1/acl/login"));
+        ACTIONS.put(
+                "logout",
+                unsupportedFeature("", "Error destroying token", "POST", "/v1/acl/logout"));
         ACTIONS.put("maint", LocalAgentCommands::maintain);
         ACTIONS.put("members", MemberCommands::list);
         ACTIONS.put("monitor", LocalAgentCommands::monitor);
@@ -119,7 +127,7 @@ public final class Main {
         ACTIONS.put("snapshot save", SnapshotCommands::save);
         ACTIONS.put("status", HealthCommands::status);
         ACTIONS.put("test-cluster", TestClusterCommand::run);
-        ACTIONS.put("tls ca create", tls::createAuthority);
+        ACTIONS.put("tls ca create", tls::createCa);
         ACTIONS.put("tls cert create", tls::issue);
         ACTIONS.put("validate", OfflineCommands::validate);
         ACTIONS.put("version", OfflineCommands::version);
@@ -134,16 +142,17 @@ public final class Main {
      * @param required the name of a required flag, or "" if there is none
      * @param path the API path; if it ends with a slash, the value of the required flag is appended
      */
-    private static Action ask(String required, String trouble, String method, String path) {
+    private static Action unsupportedFeature(
+            String required, String errorPrefix, String method, String path) {
         return (flags, terminal, agent) -> {
-            String about = flags.get(required);
-            if (!required.isEmpty() && about.isEmpty()) {
+            String value = flags.get(required);
+            if (!required.isEmpty() && value.isEmpty()) {
                 throw new CommandException("Missing required '-%s' flag".formatted(required));
             }
-            String target = path.endsWith("/") ? UrlQuery.path(path, about) : path;
-            byte[] body = agent.call(trouble, method, target, new UrlQuery()).body();
+            String target = path.endsWith("/") ? UrlQuery.path(path, value) : path;
+            byte[] body = agent.call(errorPrefix, method, target, new UrlQuery()).body();
             if (body.length > 0) {
-                Json.tree(body).forEach(entry -> terminal.say(entry.path("Name").asText()));
+                Json.tree(body).forEach(entry -> terminal.println(entry.path("Name").asText()));
             }
         };
     }
@@ -161,9 +170,9 @@ public final class Main {
         this.program = program;
     }
 
-    public static void main(String[] words) {
+    public static void main(String[] args) {
         HostEnvironment.setProcessName(Main.class);
-        if (words.length > 0 && words[0].equals("agent")) {
+        if (args.length > 0 && args[0].equals("agent")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // With a single carrier thread, compressing a large response would block all other
                 // virtual threads.
@@ -171,7 +180,7 @@ public final class Main {
             }
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
         }
-        int code = run(words);
+        int code = run(args);
         // Avoid System.exit if possible. It searches all jars for a logger, which takes longer
         // than a request to the agent.
         if (code != 0 || Thread.activeCount() > 1) {
@@ -180,39 +189,39 @@ public final class Main {
     }
 
     /** Runs a command with the streams of the process and returns the exit code. */
-    static int run(String[] words) {
+    static int run(String[] args) {
         var terminal = new Terminal(System.in, System.out, System.err, System.getenv());
         int code =
                 new Main(terminal, System.getProperty("registry.command", "registry"))
-                        .run(List.of(words));
+                        .run(List.of(args));
         System.out.flush();
         return code;
     }
 
     /** Runs the subcommand named by {@code args} and returns the exit code. */
-    int run(List<String> words) {
-        String first = words.isEmpty() ? "" : words.getFirst();
+    int run(List<String> args) {
+        String first = args.isEmpty() ? "" : args.getFirst();
         if (HELP.contains(first)) {
-            terminal.say(usage());
+            terminal.println(usage());
             return 0;
         }
-        if (first.equals("help") && words.size() > 1) {
-            return run(Stream.concat(words.stream().skip(1), Stream.of("-h")).toList());
+        if (first.equals("help") && args.size() > 1) {
+            return run(Stream.concat(args.stream().skip(1), Stream.of("-h")).toList());
         }
         if (VERSION.contains(first)) {
             return run("version", List.of());
         }
         if (first.startsWith("-")) {
-            terminal.complain(
+            terminal.printError(
                     "Invalid flags before the subcommand. If these flags are for\nthe subcommand, please put them after the subcommand.\n\n"
                             + usage());
             return 1;
         }
         if (!COMMANDS.names().contains(first)) {
-            terminal.complain(usage());
+            terminal.printError(usage());
             if (!first.isEmpty() && !first.equals("help")) {
                 String meant = SpellingSuggestions.of(first, COMMANDS.names());
-                terminal.complain(
+                terminal.printError(
                         "\n%s: there is no command \"%s\"%s"
                                 .formatted(
                                         program,
@@ -223,15 +232,15 @@ public final class Main {
         }
         String name = first;
         int next = 1;
-        while (next < words.size() && COMMANDS.names().contains(name + " " + words.get(next))) {
-            name += " " + words.get(next++);
+        while (next < args.size() && COMMANDS.names().contains(name + " " + args.get(next))) {
+            name += " " + args.get(next++);
         }
-        return run(name, words.subList(next, words.size()));
+        return run(name, args.subList(next, args.size()));
     }
 
-    private int runGroup(String group, List<String> words) {
-        if (group.equals("snapshot") && !words.isEmpty() && words.getFirst().equals("agent")) {
-            terminal.complain(
+    private int runGroup(String group, List<String> args) {
+        if (group.equals("snapshot") && !args.isEmpty() && args.getFirst().equals("agent")) {
+            terminal.printError(
                     ("The \"snapshot agent\" command is not supported. Run \"%s snapshot "
                                     + "save FILE\" from cron, or set snapshot_agent in the server "
                                     + "configuration.")
@@ -239,49 +248,49 @@ public final class Main {
             return 1;
         }
         String text = COMMANDS.usage(program, group);
-        if (!words.isEmpty() && HELP.contains(words.getFirst())) {
-            terminal.say(text);
+        if (!args.isEmpty() && HELP.contains(args.getFirst())) {
+            terminal.println(text);
             return 0;
         }
-        terminal.complain(text);
+        terminal.printError(text);
         return 1;
     }
 
-    private int run(String name, List<String> words) {
+    private int run(String name, List<String> args) {
         Action action = ACTIONS.get(name);
         if (action == null) {
-            return runGroup(name, words);
+            return runGroup(name, args);
         }
         Flags flags = COMMANDS.flags(name);
         try (var agent = new AgentConnection(flags, terminal)) {
-            if (flags.parse(words, LENIENT.matcher(name).matches())) {
+            if (flags.parse(args, TRAILING_FLAG_COMMANDS.matcher(name).matches())) {
                 action.run(flags, terminal, agent);
             } else {
-                terminal.say(COMMANDS.usage(program, name));
+                terminal.println(COMMANDS.usage(program, name));
             }
             return 0;
         } catch (Flags.UsageException e) {
-            terminal.complain(String.valueOf(e.getMessage()));
+            terminal.printError(String.valueOf(e.getMessage()));
             return 1;
         } catch (CommandException e) {
             if (!e.text().isEmpty()) {
-                terminal.complain(e.text());
+                terminal.printError(e.text());
             }
             String usage = COMMANDS.usage(program, name);
             switch (e.usage()) {
                 case NOT_SHOWN -> {}
-                case WITH_MESSAGE -> terminal.complain((e.text().isEmpty() ? "" : "\n") + usage);
-                case ON_STANDARD_OUTPUT -> terminal.say(usage);
+                case WITH_MESSAGE -> terminal.printError((e.text().isEmpty() ? "" : "\n") + usage);
+                case ON_STANDARD_OUTPUT -> terminal.println(usage);
             }
             return e.code();
         } catch (IOException
                 | ConfigException
                 | GeneralSecurityException
                 | InvalidPathException e) {
-            terminal.complain("Error: " + DurableFiles.explain(e));
+            terminal.printError("Error: " + DurableFiles.explain(e));
             return 1;
         } catch (OutOfMemoryError e) {
-            terminal.complain(
+            terminal.printError(
                     "Error: the response does not fit in memory. Narrow the query, for "
                             + "example with a longer prefix or a filter.");
             return 1;
@@ -296,14 +305,15 @@ public final class Main {
                 COMMANDS.names().stream()
                         .filter(name -> name.indexOf(' ') < 0)
                         .filter(name ->
-                                Stream.of(LOOK, CHANGE, KEPT).noneMatch(all -> all.contains(name)))
+                                Stream.of(INSPECT_COMMANDS, DATA_COMMANDS, COMPATIBILITY_COMMANDS)
+                                        .noneMatch(all -> all.contains(name)))
                         .toList();
         return "Usage: %s [--version] [--help] <command> [<args>]\n\nAvailable commands are:"
                         .formatted(program)
-                + section("Look", LOOK)
-                + section("Change", CHANGE)
+                + section("Look", INSPECT_COMMANDS)
+                + section("Change", DATA_COMMANDS)
                 + section("Operate", operate)
-                + section("Kept for scripts that call Consul", KEPT);
+                + section("Kept for scripts that call Consul", COMPATIBILITY_COMMANDS);
     }
 
     private static String section(String title, List<String> names) {

@@ -17,7 +17,7 @@ import registry.common.net.IpAddresses;
 /** The commands for cluster membership and user events. */
 final class MemberCommands {
     private static final String ALL_SEGMENTS = "_all";
-    private static final int NONE_MATCHES = 2;
+    private static final int EXIT_NO_MATCH = 2;
     private static final List<String> STATUSES =
             List.of("none", "alive", "leaving", "left", "failed");
 
@@ -40,21 +40,21 @@ final class MemberCommands {
             }
         }
         if (flags.isJson()) {
-            terminal.sayJson(found);
+            terminal.printJson(found);
         }
         if (found.isEmpty()) {
-            agent.explainNothing();
-            throw new CommandException("", NONE_MATCHES);
+            agent.warnIfFiltered();
+            throw new CommandException("", EXIT_NO_MATCH);
         }
         if (!flags.isJson()) {
             boolean detailed = flags.isOn("detailed");
-            String head =
+            String header =
                     "Node Address Status " + (detailed ? "Tags" : "Type Build Protocol DC Segment");
-            var textTable = new TextTable(2).row(head.split(" ", -1));
+            var textTable = new TextTable(2).row(header.split(" ", -1));
             found.stream()
                     .sorted((a, b) -> name(a).compareTo(name(b)))
                     .forEach(member -> textTable.row(cells(member, segment, detailed)));
-            terminal.say(textTable.text());
+            terminal.println(textTable.text());
         }
     }
 
@@ -117,7 +117,7 @@ final class MemberCommands {
 
     static void join(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {
-            throw CommandException.misuse("At least one address to join must be specified.");
+            throw CommandException.usageError("At least one address to join must be specified.");
         }
         int joined = 0;
         for (String address : flags.arguments()) {
@@ -129,28 +129,29 @@ final class MemberCommands {
                         new UrlQuery().addIf(flags.isOn("wan"), "wan", "1"));
                 joined++;
             } catch (CommandException e) {
-                terminal.complain(e.text());
+                terminal.printError(e.text());
             }
         }
         if (joined == 0) {
             throw new CommandException("Failed to join any nodes.");
         }
-        terminal.say("Successfully joined cluster by contacting %d nodes.".formatted(joined));
+        terminal.println("Successfully joined cluster by contacting %d nodes.".formatted(joined));
     }
 
     static void leave(Flags flags, Terminal terminal, AgentConnection agent) {
         if (!flags.arguments().isEmpty()) {
-            throw CommandException.usageApart(
+            throw CommandException.usageErrorOnStdout(
                     "Error found unexpected args: [%s]"
                             .formatted(String.join(" ", flags.arguments())));
         }
         agent.call("Error leaving", "PUT", "/v1/agent/leave", new UrlQuery());
-        terminal.say("Graceful leave complete");
+        terminal.println("Graceful leave complete");
     }
 
     static void forceLeave(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 1) {
-            throw CommandException.misuse("A single node name must be specified to force leave.");
+            throw CommandException.usageError(
+                    "A single node name must be specified to force leave.");
         }
         agent.call(
                 "Error force leaving",
@@ -161,10 +162,10 @@ final class MemberCommands {
 
     static void event(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.get("name").isEmpty()) {
-            throw CommandException.misuse("Event name must be specified");
+            throw CommandException.usageError("Event name must be specified");
         }
         if (flags.arguments().size() > 1) {
-            throw CommandException.misuse("Too many command line arguments.");
+            throw CommandException.usageError("Too many command line arguments.");
         }
         var urlQuery = new UrlQuery();
         for (String filter : List.of("node", "service", "tag")) {
@@ -177,7 +178,7 @@ final class MemberCommands {
                         UrlQuery.path("/v1/event/fire/", flags.get("name")),
                         urlQuery,
                         flags.argument().getBytes(StandardCharsets.UTF_8));
-        terminal.say("Event ID: " + Json.tree(fired.body()).path("ID").asText());
+        terminal.println("Event ID: " + Json.tree(fired.body()).path("ID").asText());
     }
 
     /**
@@ -189,6 +190,6 @@ final class MemberCommands {
             throw new CommandException("Must specify a command to execute");
         }
         agent.getJson("Error querying Consul agent", "/v1/agent/self");
-        terminal.say("0 / 0 node(s) completed / acknowledged");
+        terminal.println("0 / 0 node(s) completed / acknowledged");
     }
 }

@@ -18,7 +18,7 @@ import registry.common.cli.Flags;
  * agent.
  */
 final class OfflineCommands {
-    private static final String FIRST_WORDS = "Consul v";
+    private static final String VERSION_PREFIX = "Consul v";
 
     private OfflineCommands() {}
 
@@ -69,26 +69,26 @@ final class OfflineCommands {
                     "Config validation failed: " + String.join("\n", loaded.errors()));
         }
         if (!flags.isOn("quiet")) {
-            loaded.warnings().forEach(terminal::complain);
-            terminal.say("Configuration is valid!");
+            loaded.warnings().forEach(terminal::printError);
+            terminal.println("Configuration is valid!");
         }
     }
 
     private static void report(Flags flags, Terminal terminal) {
         ConfigLoader.Report report =
                 ConfigLoader.report(flags.arguments(), flags.get("config-format"));
-        say(terminal, "Rejected (the agent will not start):", report.refused());
-        say(terminal, "Ignored settings and other warnings:", report.warnings());
-        say(terminal, "Supported:", report.honoured());
+        printSection(terminal, "Rejected (the agent will not start):", report.refused());
+        printSection(terminal, "Ignored settings and other warnings:", report.warnings());
+        printSection(terminal, "Supported:", report.honoured());
         if (!report.refused().isEmpty()) {
             throw new CommandException("");
         }
     }
 
-    private static void say(Terminal terminal, String title, List<String> lines) {
+    private static void printSection(Terminal terminal, String title, List<String> lines) {
         if (!lines.isEmpty()) {
-            terminal.say(title);
-            lines.forEach(line -> terminal.say("  " + line));
+            terminal.println(title);
+            lines.forEach(line -> terminal.println("  " + line));
         }
     }
 
@@ -104,11 +104,11 @@ final class OfflineCommands {
             }
             case "json" -> {
                 String version =
-                        Version.TEXT.substring(FIRST_WORDS.length(), Version.TEXT.indexOf('\n'));
+                        Version.TEXT.substring(VERSION_PREFIX.length(), Version.TEXT.indexOf('\n'));
                 ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", version);
                 json.put("Revision", "").put("Prerelease", "");
                 json.putObject("RPC").put("Default", 2).put("Min", 2).put("Max", 3);
-                terminal.sayJson(json);
+                terminal.printJson(json);
             }
             default ->
                     throw new CommandException("Invalid format, valid formats are: [pretty json]");

@@ -35,7 +35,7 @@ final class OperatorCommands {
                                     "UpgradeVersionTag")) {
                         JsonNode value = config.path(name);
                         boolean quoted = name.endsWith("Tag");
-                        terminal.say(name + " = " + (quoted ? value : value.asText()));
+                        terminal.println(name + " = " + (quoted ? value : value.asText()));
                     }
                 });
     }
@@ -45,11 +45,11 @@ final class OperatorCommands {
         var config =
                 (ObjectNode) agent.getJson("Error querying Autopilot configuration", AUTOPILOT);
         for (String flag : flags.given().keySet()) {
-            String member = member(flag);
-            switch (config.path(member).getNodeType()) {
-                case BOOLEAN -> config.put(member, flags.isOn(flag));
-                case NUMBER -> config.put(member, flags.number(flag, 0, 0));
-                case STRING -> config.put(member, flags.get(flag));
+            String field = fieldName(flag);
+            switch (config.path(field).getNodeType()) {
+                case BOOLEAN -> config.put(field, flags.isOn(flag));
+                case NUMBER -> config.put(field, flags.number(flag, 0, 0));
+                case STRING -> config.put(field, flags.get(flag));
                 default -> {} // The flag is not an Autopilot setting, for example -http-addr.
             }
         }
@@ -62,14 +62,14 @@ final class OperatorCommands {
                         Json.write(config))
                 .text()
                 .contains("true")) {
-            terminal.say("Configuration could not be atomically updated, please try again");
+            terminal.println("Configuration could not be atomically updated, please try again");
             throw new CommandException("");
         }
-        terminal.say("Configuration updated!");
+        terminal.println("Configuration updated!");
     }
 
     /** Returns the configuration field that a flag sets, such as MinQuorum for min-quorum. */
-    private static String member(String flag) {
+    private static String fieldName(String flag) {
         return Pattern.compile("(?:^|-)(.)")
                 .matcher(flag)
                 .replaceAll(word -> word.group(1).toUpperCase(Locale.ROOT));
@@ -80,7 +80,7 @@ final class OperatorCommands {
                 "Error querying Autopilot state",
                 AUTOPILOT_STATE,
                 state -> {
-                    sayMembers(
+                    printFields(
                             terminal,
                             "%-30s%s",
                             state,
@@ -88,12 +88,12 @@ final class OperatorCommands {
                             "Failure Tolerance",
                             "Optimistic Failure Tolerance",
                             "Leader");
-                    terminal.say("Voters:");
-                    state.path("Voters").forEach(voter -> terminal.say("   " + voter.asText()));
-                    terminal.say("Servers:");
+                    terminal.println("Voters:");
+                    state.path("Voters").forEach(voter -> terminal.println("   " + voter.asText()));
+                    terminal.println("Servers:");
                     for (JsonNode server : state.path("Servers")) {
-                        terminal.say("   " + server.path("ID").asText());
-                        sayMembers(
+                        terminal.println("   " + server.path("ID").asText());
+                        printFields(
                                 terminal,
                                 "      %-16s%s",
                                 server,
@@ -112,10 +112,10 @@ final class OperatorCommands {
     }
 
     /** Prints one line per label. The field name is the label without spaces. */
-    private static void sayMembers(
+    private static void printFields(
             Terminal terminal, String format, JsonNode object, String... labels) {
         for (String label : labels) {
-            terminal.say(
+            terminal.println(
                     format.formatted(label + ":", object.path(label.replace(" ", "")).asText()));
         }
     }
@@ -126,15 +126,15 @@ final class OperatorCommands {
                         "Error getting peers: Failed to retrieve raft configuration",
                         "/v1/operator/raft/configuration");
         // Log indexes are only available while there is a leader, so this request may fail.
-        Response answer =
+        Response response =
                 agent.send(
                         "Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);
         JsonNode state =
-                answer.status() == 200
-                        ? Json.tree(answer.body())
+                response.status() == 200
+                        ? Json.tree(response.body())
                         : Json.mapper().createObjectNode();
         if (flags.isJson()) {
-            terminal.sayJson(configuration);
+            terminal.printJson(configuration);
             return;
         }
         long leader = lastIndex(state, state.path("Leader").asText());
@@ -148,19 +148,19 @@ final class OperatorCommands {
         for (JsonNode server : configuration.path("Servers")) {
             long index = lastIndex(state, server.path("ID").asText());
             boolean known = index > 0 && leader > 0;
-            boolean leads = server.path("Leader").asBoolean();
+            boolean isLeader = server.path("Leader").asBoolean();
             long behind = Math.max(0, leader - index);
             textTable.row(
                     server.path("Node").asText(),
                     server.path("ID").asText(),
                     server.path("Address").asText(),
-                    leads ? "leader" : "follower",
+                    isLeader ? "leader" : "follower",
                     server.path("Voter").asText(),
                     server.path("ProtocolVersion").asText(),
                     known ? Long.toString(index) : "-",
-                    !known || leads ? "-" : behind == 1 ? "1 commit" : behind + " commits");
+                    !known || isLeader ? "-" : behind == 1 ? "1 commit" : behind + " commits");
         }
-        terminal.say(textTable.text());
+        terminal.println(textTable.text());
     }
 
     private static long lastIndex(JsonNode state, String id) {
@@ -175,20 +175,20 @@ final class OperatorCommands {
         if (!flags.get("address").isEmpty() && !flags.get("id").isEmpty()) {
             throw new CommandException(REMOVE_FAILED + ": cannot give both an address and id");
         }
-        String which = flags.get("id").isEmpty() ? "address" : "id";
+        String selector = flags.get("id").isEmpty() ? "address" : "id";
         agent.call(
                 REMOVE_FAILED,
                 "DELETE",
                 "/v1/operator/raft/peer",
-                new UrlQuery().add(which, flags.get(which)));
-        terminal.say("Removed peer with %s \"%s\"".formatted(which, flags.get(which)));
+                new UrlQuery().add(selector, flags.get(selector)));
+        terminal.println("Removed peer with %s \"%s\"".formatted(selector, flags.get(selector)));
     }
 
     static void transferLeader(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Error transferring leadership";
+        String errorPrefix = "Error transferring leadership";
         var urlQuery = new UrlQuery().addIfNotEmpty("id", flags.get("id"));
-        agent.call(trouble, "POST", "/v1/operator/raft/transfer-leader", urlQuery);
-        terminal.say("Success");
+        agent.call(errorPrefix, "POST", "/v1/operator/raft/transfer-leader", urlQuery);
+        terminal.println("Success");
     }
 
     static void usage(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -205,7 +205,7 @@ final class OperatorCommands {
                                     counts.path("Nodes").asText(),
                                     counts.path("Services").asText(),
                                     counts.path("ServiceInstances").asText()));
-                    terminal.say(textTable.text());
+                    terminal.println(textTable.text());
                 });
     }
 }

@@ -24,7 +24,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         return KvCommands.path(prefix + LockCommand.LOCK);
     }
 
-    private String ownPath() {
+    private String contenderPath() {
         return KvCommands.path(prefix + session.id());
     }
 
@@ -54,10 +54,10 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
             throw new CommandException("Existing key does not match semaphore use");
         }
         JsonNode content = content(lock);
-        int theirs = content.path("Limit").asInt();
-        if (theirs != limit) {
+        int storedLimit = content.path("Limit").asInt();
+        if (storedLimit != limit) {
             throw new CommandException(
-                    "semaphore limit conflict (lock: %d, local: %d)".formatted(theirs, limit));
+                    "semaphore limit conflict (lock: %d, local: %d)".formatted(storedLimit, limit));
         }
         var holders = new TreeSet<String>();
         content.path("Holders").fieldNames().forEachRemaining(holders::add);
@@ -86,7 +86,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     @Override
     public void acquire() {
         var query = new UrlQuery().add("acquire", session.id()).add("flags", FLAGS);
-        if (!session.write(ownPath(), query, new byte[0])) {
+        if (!session.write(contenderPath(), query, new byte[0])) {
             throw new CommandException("failed to make contender entry");
         }
         long index = 0;
@@ -109,7 +109,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
 
     @Override
     public void awaitLoss() throws InterruptedException {
-        session.whileHeld(index -> {
+        session.awaitLockLoss(index -> {
             View view = view(index);
             return view.holders().contains(session.id()) && !session.hasEnded() ? view.index() : -1;
         });
@@ -125,7 +125,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
                 listed = holders.remove(session.id()) && !write(holders, view.lockIndex());
             }
         } finally {
-            session.delete(ownPath(), new UrlQuery());
+            session.delete(contenderPath(), new UrlQuery());
         }
     }
 

@@ -17,7 +17,7 @@ import registry.common.client.UrlQuery;
 
 /** The {@code registry services} subcommands. */
 final class ServicesCommands {
-    private static final ObjectMapper GIVEN_ONLY =
+    private static final ObjectMapper NON_EMPTY_MAPPER =
             Json.mapper().copy().setDefaultPropertyInclusion(JsonInclude.Include.NON_EMPTY);
 
     private static final Pattern TAGGED_ADDRESS = Pattern.compile("([^=]+)=(.+):([0-9]{1,5})");
@@ -25,20 +25,20 @@ final class ServicesCommands {
     private ServicesCommands() {}
 
     static void register(Flags flags, Terminal terminal, AgentConnection agent) {
-        boolean described =
+        boolean hasServiceFlags =
                 Stream.of("address", "id", "kind", "meta", "name", "port", "tag", "tagged-address")
                         .anyMatch(flags::isGiven);
-        if (!described && flags.arguments().isEmpty()) {
+        if (!hasServiceFlags && flags.arguments().isEmpty()) {
             throw new CommandException(
                     "Service registration requires at least one argument or flags.");
         }
-        if (described && !flags.arguments().isEmpty()) {
+        if (hasServiceFlags && !flags.arguments().isEmpty()) {
             throw new CommandException(
                     "Service registration requires arguments or -name, but not both.");
         }
         List<JsonNode> bodies = new ArrayList<>();
-        if (described) {
-            bodies.add(described(flags));
+        if (hasServiceFlags) {
+            bodies.add(registrationFromFlags(flags));
         } else {
             ConfigLoader.servicesIn(flags.arguments())
                     .forEach(service -> bodies.add(registration(service)));
@@ -49,12 +49,12 @@ final class ServicesCommands {
                     "Error registering service \"%s\"".formatted(name),
                     "/v1/agent/service/register",
                     body);
-            terminal.say("Registered service: " + name);
+            terminal.println("Registered service: " + name);
         }
     }
 
     private static JsonNode registration(ServiceDefinition service) {
-        JsonNode body = GIVEN_ONLY.valueToTree(service);
+        JsonNode body = NON_EMPTY_MAPPER.valueToTree(service);
         for (JsonNode check : body.path("Checks")) {
             if (check.has("ID")) {
                 ((ObjectNode) check).set("CheckID", ((ObjectNode) check).remove("ID"));
@@ -63,7 +63,7 @@ final class ServicesCommands {
         return body;
     }
 
-    private static ObjectNode described(Flags flags) {
+    private static ObjectNode registrationFromFlags(Flags flags) {
         ObjectNode body =
                 Json.mapper()
                         .createObjectNode()
@@ -116,7 +116,7 @@ final class ServicesCommands {
                     "PUT",
                     UrlQuery.path("/v1/agent/service/deregister/", each),
                     new UrlQuery());
-            terminal.say("Deregistered service: " + each);
+            terminal.println("Deregistered service: " + each);
         }
     }
 }

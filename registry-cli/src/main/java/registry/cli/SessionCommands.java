@@ -33,17 +33,17 @@ final class SessionCommands {
                                 session.path("TTL").asText(),
                                 String.join(", ", held.getOrDefault(id, List.of())));
                     }
-                    terminal.say(table.text());
+                    terminal.println(table.text());
                 });
     }
 
     static void destroy(Flags flags, Terminal terminal, AgentConnection agent) {
         String id = flags.argument();
         if (id.isEmpty()) {
-            throw CommandException.misuse("The ID of a session must be specified.");
+            throw CommandException.usageError("The ID of a session must be specified.");
         }
         String path = UrlQuery.path("/v1/session/destroy/", id);
         agent.call("Error destroying the session", "PUT", path, new UrlQuery());
-        terminal.say("Session destroyed: " + id);
+        terminal.println("Session destroyed: " + id);
     }
 }

@@ -50,8 +50,9 @@ final class SnapshotCommands {
         long index;
         try {
             try (OutputStream out = new BufferedOutputStream(PrivateFiles.create(partial))) {
-                Response answer = agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
-                agent.ok(SAVE_FAILED, answer);
+                Response response =
+                        agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
+                agent.requireOk(SAVE_FAILED, response);
             }
             try (InputStream in = Files.newInputStream(partial)) {
                 index = SnapshotArchive.inspect(in).info().index();
@@ -60,7 +61,7 @@ final class SnapshotCommands {
                         "Error verifying snapshot file: " + DurableFiles.explain(e));
             }
             if (format.equals("consul")) {
-                translate(partial);
+                convertToConsulFormat(partial);
             }
             Files.move(partial, file, StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException e) {
@@ -68,10 +69,10 @@ final class SnapshotCommands {
         } finally {
             Files.deleteIfExists(partial);
         }
-        terminal.say("Saved and verified snapshot to index " + index);
+        terminal.println("Saved and verified snapshot to index " + index);
     }
 
-    private static void translate(Path file) throws IOException {
+    private static void convertToConsulFormat(Path file) throws IOException {
         Path translated = Path.of(file + ".consul");
         try {
             try (InputStream in = DurableFiles.open(file)) {
@@ -85,16 +86,16 @@ final class SnapshotCommands {
     }
 
     static void restore(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
-        Path file = existing(flags);
+        Path file = existingFile(flags);
         String report = "";
         if (SnapshotFile.isSnapshotFile(file)) {
             upload(agent, out -> convert(file, out));
         } else {
             report = restore(agent, file, flags);
         }
-        terminal.say("Restored snapshot");
+        terminal.println("Restored snapshot");
         if (!report.isEmpty()) {
-            terminal.say(report);
+            terminal.println(report);
         }
     }
 
@@ -129,12 +130,12 @@ final class SnapshotCommands {
      * Converts a server's internal Raft snapshot, which has a different format and additional data,
      * to a snapshot archive.
      */
-    private static void convert(Path own, OutputStream out) throws IOException {
+    private static void convert(Path raftSnapshot, OutputStream out) throws IOException {
         State state;
-        try (InputStream in = SnapshotFile.openVerified(own)) {
+        try (InputStream in = SnapshotFile.openVerified(raftSnapshot)) {
             state = new StateCodec(Fsm.TABLES).read(in, Features.SUPPORTED_LEVEL);
         }
-        String id = own.getFileName().toString();
+        String id = raftSnapshot.getFileName().toString();
         var info = new ArchiveInfo(id, state.index(), 0, SnapshotArchive.VERSION, "", "");
         SnapshotArchive.write(info, state, Fsm.TABLES, out);
     }
@@ -156,8 +157,8 @@ final class SnapshotCommands {
     }
 
     static void decode(Flags flags, Terminal terminal, AgentConnection agent) {
-        Path file = existing(flags);
-        Consumer<JsonNode> lines = line -> terminal.say(line.toString());
+        Path file = existingFile(flags);
+        Consumer<JsonNode> lines = line -> terminal.println(line.toString());
         try {
             if (ConsulState.isAt(file)) {
                 ConsulState.open(file).decode(lines);
@@ -172,8 +173,8 @@ final class SnapshotCommands {
     }
 
     static void inspect(Flags flags, Terminal terminal, AgentConnection agent) {
-        Path file = existing(flags);
-        TextTable head;
+        Path file = existingFile(flags);
+        TextTable header;
         List<StateCodec.Size> sizes;
         try {
             if (ConsulState.isAt(file)) {
@@ -185,16 +186,16 @@ final class SnapshotCommands {
                         Files.isDirectory(file)
                                 ? sizes.stream().mapToLong(StateCodec.Size::bytes).sum()
                                 : Files.size(file);
-                head =
-                        head(meta.id(), size, meta.index(), meta.term(), meta.version())
+                header =
+                        headerTable(meta.id(), size, meta.index(), meta.term(), meta.version())
                                 .row("Made by", "Consul");
             } else {
                 try (InputStream in = DurableFiles.open(file)) {
                     SnapshotArchive.Contents contents = SnapshotArchive.inspect(in);
                     ArchiveInfo info = contents.info();
                     sizes = contents.tables();
-                    head =
-                            head(
+                    header =
+                            headerTable(
                                     info.id(),
                                     Files.size(file),
                                     info.index(),
@@ -223,10 +224,10 @@ final class SnapshotCommands {
                         .mapToLong(StateCodec.Size::bytes)
                         .sum();
         tables.row(" ----", "----", "----").row(" Total", "", size(total));
-        terminal.say(head.text() + "\n\n\n" + tables.text());
+        terminal.println(header.text() + "\n\n\n" + tables.text());
     }
 
-    private static TextTable head(String id, long size, long index, long term, int version) {
+    private static TextTable headerTable(String id, long size, long index, long term, int version) {
         return new TextTable(TextTable.WIDE)
                 .row("ID", id)
                 .row("Size", Long.toString(size))
@@ -260,7 +261,7 @@ final class SnapshotCommands {
         return Path.of(flags.argument());
     }
 
-    private static Path existing(Flags flags) {
+    private static Path existingFile(Flags flags) {
         Path file = file(flags);
         if (!Files.exists(file)) {
             throw new CommandException(
@@ -273,20 +274,20 @@ final class SnapshotCommands {
     /** Runs {@code registry import}, which imports a Consul snapshot or data directory. */
     static void importAll(Flags flags, Terminal terminal, AgentConnection agent)
             throws IOException {
-        Path path = existing(flags);
+        Path path = existingFile(flags);
         boolean hasState = ConsulState.isAt(path);
         if (!hasState && !ConsulAgentStateReader.areIn(path)) {
             throw new CommandException(
                     "%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
         }
         if (hasState) {
-            terminal.say(restore(agent, path, flags));
+            terminal.println(restore(agent, path, flags));
         }
         if (Files.isDirectory(path)) {
             ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());
             register(terminal, agent, "service", files.services());
             register(terminal, agent, "check", files.checks());
-            files.unreadable().forEach(file -> terminal.complain("Skipped: " + file));
+            files.unreadable().forEach(file -> terminal.printError("Skipped: " + file));
         }
     }
 
@@ -298,10 +299,10 @@ final class SnapshotCommands {
                 agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
                 registered++;
             } catch (CommandException e) {
-                terminal.complain(
+                terminal.printError(
                         "Skipped: %s %s: %s".formatted(kind, body.path("ID").asText(), e.text()));
             }
         }
-        terminal.say("Registered %ss: %d".formatted(kind, registered));
+        terminal.println("Registered %ss: %d".formatted(kind, registered));
     }
 }

@@ -21,13 +21,13 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
      * Prints a line to standard output, terminated by LF on every platform as in Consul. Control
      * characters other than newlines and tabs are replaced; see {@link #printable}.
      */
-    void say(String line) {
+    void println(String line) {
         out.print(printable(line, "\n\t") + "\n");
         out.flush();
     }
 
     /** Prints indented JSON to standard output, with control characters escaped. */
-    void sayJson(Object value) {
+    void printJson(Object value) {
         String json = new String(Json.writePretty(value), StandardCharsets.UTF_8).stripTrailing();
         out.print(escaped(json) + "\n");
         out.flush();
@@ -35,14 +35,14 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
 
     /** Replaces the control characters in JSON, except newlines, with Unicode escapes. */
     static String escaped(String json) {
-        var shown = new StringBuilder(json.length());
+        var result = new StringBuilder(json.length());
         json.chars()
                 .forEach(c ->
-                        shown.append(
+                        result.append(
                                 c == '\n' || !isControl(c)
                                         ? Character.toString(c)
                                         : "\\u%04x".formatted(c)));
-        return shown.toString();
+        return result.toString();
     }
 
     /**
@@ -51,9 +51,9 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
      *
      * @param allowed the control characters to preserve
      */
-    static String printable(String text, String kept) {
+    static String printable(String text, String allowed) {
         return text.codePoints()
-                .map(c -> isControl(c) && kept.indexOf(c) < 0 ? '?' : c)
+                .map(c -> isControl(c) && allowed.indexOf(c) < 0 ? '?' : c)
                 .collect(StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append)
                 .toString();
     }
@@ -62,7 +62,7 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
         return Character.isISOControl(c) || Character.getType(c) == Character.FORMAT;
     }
 
-    void complain(String line) {
+    void printError(String line) {
         err.print(printable(line, "\n\t") + "\n");
         err.flush();
     }

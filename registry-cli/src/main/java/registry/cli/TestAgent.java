@@ -25,9 +25,9 @@ final class TestAgent {
     /** The number of consecutive ports that an agent uses: HTTP, DNS, gossip and server RPC. */
     static final int PORTS = 4;
 
-    private static final Duration READY = Duration.ofMinutes(3);
-    private static final Duration ANSWER = Duration.ofSeconds(10);
-    private static final int PAUSE_MILLIS = 20;
+    private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final int POLL_INTERVAL_MILLIS = 20;
 
     private final String name;
     private final int port;
@@ -44,28 +44,28 @@ final class TestAgent {
      * @param servers the expected number of servers, or 0 for a client agent
      * @param token a management token, or "" if ACLs are disabled
      */
-    TestAgent(String name, int port, int servers, Path folder, List<String> files, String token)
+    TestAgent(String name, int port, int servers, Path directory, List<String> files, String token)
             throws IOException {
         this.name = name;
         this.port = port;
         isServer = servers > 0;
-        log = folder.resolve(name + ".log");
+        log = directory.resolve(name + ".log");
         client = new RegistryClient(URI.create("http://" + address(0)), token);
         Path home = Path.of(System.getProperty("java.library.path"), "../..").normalize();
-        var words = new ArrayList<>(List.of(home.resolve("bin/registry").toString(), "agent"));
-        files.forEach(file -> words.add("-config-file=" + file));
-        words.addAll(List.of("-node=" + name, "-data-dir=" + folder.resolve(name)));
-        words.addAll(List.of("-bind=127.0.0.1", "-client=127.0.0.1", "-server=" + isServer));
-        words.addAll(List.of("-http-port=" + port, "-dns-port=" + (port + 1)));
-        words.addAll(List.of("-serf-lan-port=" + (port + 2), "-server-port=" + (port + 3)));
+        var args = new ArrayList<>(List.of(home.resolve("bin/registry").toString(), "agent"));
+        files.forEach(file -> args.add("-config-file=" + file));
+        args.addAll(List.of("-node=" + name, "-data-dir=" + directory.resolve(name)));
+        args.addAll(List.of("-bind=127.0.0.1", "-client=127.0.0.1", "-server=" + isServer));
+        args.addAll(List.of("-http-port=" + port, "-dns-port=" + (port + 1)));
+        args.addAll(List.of("-serf-lan-port=" + (port + 2), "-server-port=" + (port + 3)));
         if (isServer) {
-            words.add("-bootstrap-expect=" + servers);
+            args.add("-bootstrap-expect=" + servers);
         }
         command =
-                HostEnvironment.restore(new ProcessBuilder(words))
+                HostEnvironment.restore(new ProcessBuilder(args))
                         .redirectErrorStream(true)
                         .redirectOutput(Redirect.appendTo(log.toFile()));
-        command.environment().put(TestClusterCommand.FOLDER, folder.toString());
+        command.environment().put(TestClusterCommand.DIRECTORY_VARIABLE, directory.toString());
         command.environment().put("REGISTRY_JAVA", System.getProperty("java.home"));
         process = command.start();
     }
@@ -76,17 +76,18 @@ final class TestAgent {
 
     /** Returns the process ID and addresses that are reported to the test. */
     Map<String, Object> description() {
-        var told = new TreeMap<String, Object>(Map.of("pid", process.pid(), "dns", address(1)));
-        told.put("http", client.agent().toString());
-        told.put("gossip", address(2));
+        var description =
+                new TreeMap<String, Object>(Map.of("pid", process.pid(), "dns", address(1)));
+        description.put("http", client.agent().toString());
+        description.put("gossip", address(2));
         if (isServer) {
-            told.put("server", address(3));
+            description.put("server", address(3));
         }
-        return told;
+        return description;
     }
 
     /** Restarts the agent if its process has exited. */
-    void revive() {
+    void restartIfExited() {
         if (!process.isAlive()) {
             try {
                 process = command.start();
@@ -101,11 +102,11 @@ final class TestAgent {
      *
      * @throws CommandException if the agent is still running or exits during startup
      */
-    void startAgain() throws IOException, InterruptedException {
+    void restart() throws IOException, InterruptedException {
         if (!process.waitFor(1, TimeUnit.SECONDS)) {
             throw new CommandException("the agent is still running");
         }
-        revive();
+        restartIfExited();
         await(() -> call("GET", "/v1/agent/self").isObject());
     }
 
@@ -116,28 +117,28 @@ final class TestAgent {
      * @throws CommandException with the agent's log, if the agent exits or three minutes pass
      */
     void await(BooleanSupplier condition) throws IOException, InterruptedException {
-        long end = System.nanoTime() + READY.toNanos();
-        String why = "";
-        boolean runs = true;
-        while (runs && System.nanoTime() < end) {
-            runs = process.isAlive();
+        long deadlineNanos = System.nanoTime() + READY_TIMEOUT.toNanos();
+        String lastError = "";
+        boolean isRunning = true;
+        while (isRunning && System.nanoTime() < deadlineNanos) {
+            isRunning = process.isAlive();
             try {
                 if (condition.getAsBoolean()) {
                     return;
                 }
             } catch (CommandException notYet) {
-                why = notYet.text();
+                lastError = notYet.text();
             }
             // Evaluating the condition may have restarted the agent.
-            runs |= process.isAlive();
-            Thread.sleep(PAUSE_MILLIS);
+            isRunning |= process.isAlive();
+            Thread.sleep(POLL_INTERVAL_MILLIS);
         }
         throw new CommandException(
-                "%s is not ready: %s\n%s".formatted(name, why, Files.readString(log)));
+                "%s is not ready: %s\n%s".formatted(name, lastError, Files.readString(log)));
     }
 
     /** Returns whether at least this many agents are alive in gossip and healthy in the catalog. */
-    boolean sees(int agents) {
+    boolean hasHealthyMembers(int agents) {
         List<String> states = call("GET", "/v1/agent/members").findValuesAsText("Status");
         List<String> healthy = call("GET", "/v1/health/state/passing").findValuesAsText("CheckID");
         return Collections.frequency(states, "1") >= agents
@@ -163,20 +164,20 @@ final class TestAgent {
      * @throws CommandException if the request fails or is rejected
      */
     JsonNode call(String method, String path, Object... body) {
-        String trouble;
+        String error;
         try {
             byte[] json = body.length == 0 ? new byte[0] : Json.write(body[0]);
-            Response answer = client.send(method, path, json, ANSWER);
-            if (answer.isOk()) {
-                return Json.tree(answer.body());
+            Response response = client.send(method, path, json, REQUEST_TIMEOUT);
+            if (response.isOk()) {
+                return Json.tree(response.body());
             }
-            trouble = answer.text();
+            error = response.text();
         } catch (IOException e) {
-            trouble = e.toString();
+            error = e.toString();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            trouble = "interrupted";
+            error = "interrupted";
         }
-        throw new CommandException("%s: %s %s: %s".formatted(name, method, path, trouble));
+        throw new CommandException("%s: %s %s: %s".formatted(name, method, path, error));
     }
 }

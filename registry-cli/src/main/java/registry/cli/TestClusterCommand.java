@@ -41,7 +41,7 @@ final class TestClusterCommand {
      * The environment variable that holds the cluster's directory. It identifies the processes of
      * the agents and their checks.
      */
-    static final String FOLDER = "REGISTRY_TEST_CLUSTER";
+    static final String DIRECTORY_VARIABLE = "REGISTRY_TEST_CLUSTER";
 
     /**
      * The supervisor script. It creates the cluster's directory, prints its path, and resumes the
@@ -49,7 +49,7 @@ final class TestClusterCommand {
      * kills the agents and their checks and deletes the directory. An agent that is still starting
      * then fails because its configuration is gone.
      */
-    private static final String KEEPER =
+    private static final String SUPERVISOR_SCRIPT =
             """
             trap '' INT TERM HUP
             folder=$(mktemp -d -t registry-test-XXXXXXXXXX) && echo "$folder" || exit
@@ -74,30 +74,31 @@ final class TestClusterCommand {
             """;
 
     /** The built-in service and check, which a reset preserves. */
-    private static final Set<String> KEPT = Set.of("consul", "serfHealth");
+    private static final Set<String> BUILT_IN_IDS = Set.of("consul", "serfHealth");
 
-    private final Writer keeper;
+    private final Writer supervisor;
     private final Map<String, TestAgent> agents = new LinkedHashMap<>();
     private final String token;
 
     /** Starts all agents on consecutive ports, beginning with {@code port}. */
     private TestClusterCommand(
-            Process keeper, int port, int servers, int clients, List<String> config)
+            Process supervisor, int port, int servers, int clients, List<String> config)
             throws IOException {
-        this.keeper = keeper.outputWriter();
-        String made = keeper.inputReader().readLine();
-        if (made == null) {
+        this.supervisor = supervisor.outputWriter();
+        String createdPath = supervisor.inputReader().readLine();
+        if (createdPath == null) {
             throw new CommandException("Failed to create a temporary directory for the cluster");
         }
-        Path folder = Path.of(made);
-        Path settings = folder.resolve("settings.json");
+        Path directory = Path.of(createdPath);
+        Path settings = directory.resolve("settings.json");
         String seeds =
                 IntStream.range(0, servers)
                         .mapToObj(i -> "\"127.0.0.1:%d\"".formatted(port + i * TestAgent.PORTS + 2))
                         .collect(Collectors.joining(", "));
         byte[] key = UUID.randomUUID().toString().replace("-", "").getBytes(StandardCharsets.UTF_8);
         String encrypt = Base64.getEncoder().encodeToString(key);
-        Files.writeString(settings, SETTINGS.formatted(folder, encrypt, seeds, UUID.randomUUID()));
+        Files.writeString(
+                settings, SETTINGS.formatted(directory, encrypt, seeds, UUID.randomUUID()));
         var files = new ArrayList<>(List.of(settings.toString()));
         files.addAll(config);
         token = config.isEmpty() ? "" : token(files);
@@ -105,7 +106,7 @@ final class TestClusterCommand {
             String name = i < servers ? "s" + (i + 1) : "c" + (i + 1 - servers);
             int first = port + i * TestAgent.PORTS;
             int expect = i < servers ? servers : 0;
-            agents.put(name, new TestAgent(name, first, expect, folder, files, token));
+            agents.put(name, new TestAgent(name, first, expect, directory, files, token));
         }
     }
 
@@ -120,45 +121,45 @@ final class TestClusterCommand {
         int servers = flags.number("servers", 1, 3);
         int clients = flags.number("clients", 0, 1);
         var parent = ProcessHandle.current().parent();
-        Process keeper =
-                new ProcessBuilder("setsid", "sh", "-c", KEEPER, FOLDER)
+        Process supervisor =
+                new ProcessBuilder("setsid", "sh", "-c", SUPERVISOR_SCRIPT, DIRECTORY_VARIABLE)
                         .redirectError(Redirect.INHERIT)
                         .start();
         var commands = new LinkedBlockingQueue<String>();
-        Thread.ofPlatform().daemon().start(() -> read(terminal, commands, keeper));
+        Thread.ofPlatform().daemon().start(() -> read(terminal, commands, supervisor));
         try (ServerSocket claim = claimPorts((servers + clients) * TestAgent.PORTS)) {
             int port = claim.getLocalPort() + 1;
             var cluster =
-                    new TestClusterCommand(keeper, port, servers, clients, flags.all("config"));
+                    new TestClusterCommand(supervisor, port, servers, clients, flags.all("config"));
             for (TestAgent agent : cluster.agents.values()) {
-                agent.await(() -> agent.sees(servers + clients));
+                agent.await(() -> agent.hasHealthyMembers(servers + clients));
             }
-            say(terminal, cluster.description());
+            printJsonLine(terminal, cluster.description());
             // Watch the parent too, because another process may keep standard input open after it
             // exits.
             while (ProcessHandle.current().parent().equals(parent)) {
                 String command = commands.poll(200, TimeUnit.MILLISECONDS);
                 if (command != null) {
-                    say(terminal, cluster.answer(command));
+                    printJsonLine(terminal, cluster.execute(command));
                 }
             }
         }
     }
 
-    private static void read(Terminal terminal, Queue<String> commands, Process keeper) {
+    private static void read(Terminal terminal, Queue<String> commands, Process supervisor) {
         try {
             var in = new InputStreamReader(terminal.in(), StandardCharsets.UTF_8);
             new BufferedReader(in).lines().forEach(commands::add);
-            keeper.getOutputStream().close();
-            keeper.waitFor();
+            supervisor.getOutputStream().close();
+            supervisor.waitFor();
         } catch (IOException | InterruptedException e) {
             // The supervisor script cleans up after this process exits.
         }
         System.exit(0);
     }
 
-    private static void say(Terminal terminal, Map<String, ?> answer) {
-        terminal.say(new String(Json.write(answer), StandardCharsets.UTF_8));
+    private static void printJsonLine(Terminal terminal, Map<String, ?> response) {
+        terminal.println(new String(Json.write(response), StandardCharsets.UTF_8));
     }
 
     /**
@@ -192,13 +193,13 @@ final class TestClusterCommand {
         return Map.of("agents", each, "token", token);
     }
 
-    private Map<String, ?> answer(String command) throws IOException, InterruptedException {
+    private Map<String, ?> execute(String command) throws IOException, InterruptedException {
         TestAgent killed = agents.get(command.replaceFirst("^start +", ""));
         try {
             if (command.equals("reset")) {
                 reset();
             } else if (killed != null) {
-                killed.startAgain();
+                killed.restart();
             } else {
                 throw new CommandException(
                         "expected \"reset\" or \"start NAME\", where NAME is one of "
@@ -215,47 +216,50 @@ final class TestClusterCommand {
      */
     private void reset() throws IOException, InterruptedException {
         for (TestAgent agent : agents.values()) {
-            keeper.write(agent.description().get("pid") + " ");
+            supervisor.write(agent.description().get("pid") + " ");
         }
-        keeper.write("\n");
-        keeper.flush();
-        TestAgent any = agents.values().iterator().next();
+        supervisor.write("\n");
+        supervisor.flush();
+        TestAgent anyAgent = agents.values().iterator().next();
         // Retry, because the test may have just killed the leader.
-        any.await(() -> {
-            agents.values().forEach(TestAgent::revive);
-            return any.sees(agents.size()) && empty(any);
+        anyAgent.await(() -> {
+            agents.values().forEach(TestAgent::restartIfExited);
+            return anyAgent.hasHealthyMembers(agents.size()) && deleteAllData(anyAgent);
         });
     }
 
-    private boolean empty(TestAgent any) {
-        any.call("DELETE", "/v1/kv/?recurse");
-        for (String id : any.call("GET", "/v1/query").findValuesAsText("ID")) {
-            any.call("DELETE", "/v1/query/" + id);
+    private boolean deleteAllData(TestAgent anyAgent) {
+        anyAgent.call("DELETE", "/v1/kv/?recurse");
+        for (String id : anyAgent.call("GET", "/v1/query").findValuesAsText("ID")) {
+            anyAgent.call("DELETE", "/v1/query/" + id);
         }
         // Destroy sessions after deleting keys, because destroying a session that holds a lock
         // starts a lock-delay.
-        for (String id : any.call("GET", "/v1/session/list").findValuesAsText("ID")) {
-            any.call("PUT", "/v1/session/destroy/" + id);
+        for (String id : anyAgent.call("GET", "/v1/session/list").findValuesAsText("ID")) {
+            anyAgent.call("PUT", "/v1/session/destroy/" + id);
         }
         for (TestAgent agent : agents.values()) {
             agent.deregisterEach("service");
             agent.deregisterEach("check");
         }
         // The remaining entries were registered directly in the catalog.
-        for (JsonNode node : any.call("GET", "/v1/internal/ui/nodes")) {
+        for (JsonNode node : anyAgent.call("GET", "/v1/internal/ui/nodes")) {
             String name = node.path("Node").asText();
             if (agents.containsKey(name)) {
-                deregister(any, name, "ServiceID", node.path("Services").findValuesAsText("ID"));
-                deregister(any, name, "CheckID", node.path("Checks").findValuesAsText("CheckID"));
+                deregister(
+                        anyAgent, name, "ServiceID", node.path("Services").findValuesAsText("ID"));
+                deregister(
+                        anyAgent, name, "CheckID", node.path("Checks").findValuesAsText("CheckID"));
             } else {
-                any.call("PUT", "/v1/catalog/deregister", Map.of("Node", name));
+                anyAgent.call("PUT", "/v1/catalog/deregister", Map.of("Node", name));
             }
         }
         return true;
     }
 
-    private static void deregister(TestAgent any, String node, String key, List<String> ids) {
-        ids.removeAll(KEPT);
-        ids.forEach(id -> any.call("PUT", "/v1/catalog/deregister", Map.of("Node", node, key, id)));
+    private static void deregister(TestAgent anyAgent, String node, String key, List<String> ids) {
+        ids.removeAll(BUILT_IN_IDS);
+        ids.forEach(id ->
+                anyAgent.call("PUT", "/v1/catalog/deregister", Map.of("Node", node, key, id)));
     }
 }

@@ -36,7 +36,7 @@ record TlsCommands(Path directory) {
         }
     }
 
-    void createAuthority(Flags flags, Terminal terminal, AgentConnection agent)
+    void createCa(Flags flags, Terminal terminal, AgentConnection agent)
             throws GeneralSecurityException, IOException, InterruptedException {
         requireNoArguments(flags);
         String prefix = flags.get("domain", "consul") + "-agent-ca";
@@ -45,7 +45,10 @@ record TlsCommands(Path directory) {
                 throw new CommandException(file + " already exists.");
             }
         }
-        write(prefix, CertificateAuthority.create(directory, days(flags, "1825")).own(), terminal);
+        write(
+                prefix,
+                CertificateAuthority.create(directory, days(flags, "1825")).keyEntry(),
+                terminal);
     }
 
     void issue(Flags flags, Terminal terminal, AgentConnection agent)
@@ -53,7 +56,7 @@ record TlsCommands(Path directory) {
         requireNoArguments(flags);
         List<Kind> kinds = Stream.of(Kind.values()).filter(kind -> flags.isOn(kind.word)).toList();
         if (kinds.size() != 1) {
-            throw CommandException.misuse("Please provide either -server, -client, or -cli");
+            throw CommandException.usageError("Please provide either -server, -client, or -cli");
         }
         Kind kind = kinds.getFirst();
         if (flags.isGiven("node") && kind != Kind.SERVER) {
@@ -66,8 +69,9 @@ record TlsCommands(Path directory) {
         Path key = directory.resolve(flags.get("key", domain + "-agent-ca-key.pem"));
         for (Path file : List.of(certificate, key)) {
             if (!Files.isReadable(file)) {
-                String why = Files.exists(file) ? "permission denied" : "no such file or directory";
-                throw new CommandException("Error reading CA: " + file + ": " + why);
+                String reason =
+                        Files.exists(file) ? "permission denied" : "no such file or directory";
+                throw new CommandException("Error reading CA: " + file + ": " + reason);
             }
         }
         List<String> addresses = new ArrayList<>(flags.all("additional-ipaddress"));
@@ -86,7 +90,7 @@ record TlsCommands(Path directory) {
         names.addAll(flags.all("additional-dnsname"));
         names.add("localhost");
         var authority = CertificateAuthority.read(certificate, key, directory);
-        terminal.say("==> Using " + certificate + " and " + key);
+        terminal.println("==> Using " + certificate + " and " + key);
         write(
                 freePrefix("%s-%s-%s-".formatted(datacenter, kind.word, domain)),
                 authority.issue(names, addresses, kind.uses, days),
@@ -95,12 +99,13 @@ record TlsCommands(Path directory) {
 
     private static void requireNoArguments(Flags flags) {
         if (!flags.arguments().isEmpty()) {
-            throw CommandException.misuse("Unexpected argument: " + flags.arguments().getFirst());
+            throw CommandException.usageError(
+                    "Unexpected argument: " + flags.arguments().getFirst());
         }
     }
 
-    private static Duration days(Flags flags, String absent) {
-        long days = Long.parseLong(flags.get("days", absent));
+    private static Duration days(Flags flags, String defaultDays) {
+        long days = Long.parseLong(flags.get("days", defaultDays));
         if (days < 1 || days > 36_500) {
             throw new CommandException("-days must be between 1 and 36500");
         }
@@ -108,12 +113,12 @@ record TlsCommands(Path directory) {
     }
 
     /** Appends the lowest number for which neither a certificate file nor a key file exists. */
-    private String freePrefix(String begin) {
+    private String freePrefix(String stem) {
         int number = 0;
-        while (Files.exists(certificate(begin + number)) || Files.exists(key(begin + number))) {
+        while (Files.exists(certificate(stem + number)) || Files.exists(key(stem + number))) {
             number++;
         }
-        return begin + number;
+        return stem + number;
     }
 
     private Path certificate(String prefix) {
@@ -125,24 +130,25 @@ record TlsCommands(Path directory) {
     }
 
     /** Writes a certificate and its private key to new files. Only the owner can read the key. */
-    private void write(String prefix, PrivateKeyEntry made, Terminal terminal)
+    private void write(String prefix, PrivateKeyEntry entry, Terminal terminal)
             throws GeneralSecurityException, IOException {
-        byte[] certificate = made.getCertificate().getEncoded();
+        byte[] certificate = entry.getCertificate().getEncoded();
         write(certificate(prefix), "CERTIFICATE", certificate, "rw-r--r--", terminal);
-        byte[] key = made.getPrivateKey().getEncoded();
+        byte[] key = entry.getPrivateKey().getEncoded();
         write(key(prefix), "PRIVATE KEY", key, "rw-------", terminal);
     }
 
-    private static void write(Path file, String what, byte[] der, String rights, Terminal terminal)
+    private static void write(
+            Path file, String pemLabel, byte[] der, String permissions, Terminal terminal)
             throws IOException {
         Files.createFile(
                 file,
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(rights)));
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
         String text = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
         Files.writeString(
                 file,
-                "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n".formatted(what, text),
+                "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n".formatted(pemLabel, text),
                 StandardCharsets.US_ASCII);
-        terminal.say("==> Saved " + file);
+        terminal.println("==> Saved " + file);
     }
 }

@@ -24,12 +24,12 @@ final class WatchCommand {
     static void run(Flags flags, Terminal terminal, AgentConnection agent)
             throws InterruptedException {
         if (flags.get("type").isEmpty()) {
-            throw CommandException.misuse("Watch type must be specified");
+            throw CommandException.usageError("Watch type must be specified");
         }
         var watch = new WatchDefinition(flags.get("type"), parameters(flags));
-        Optional<String> fault = watch.fault();
-        if (fault.isPresent()) {
-            throw new CommandException(fault.get());
+        Optional<String> validationError = watch.fault();
+        if (validationError.isPresent()) {
+            throw new CommandException(validationError.get());
         }
         // Fail if the agent is unreachable at startup. Later failures are retried.
         agent.getJson("Error querying Consul agent", "/v1/agent/self");
@@ -41,10 +41,11 @@ final class WatchCommand {
                             client,
                             handler(flags, terminal),
                             (e, retry) -> {
-                                String why = AgentConnection.reason(e, client.agent());
-                                terminal.complain(
+                                String reason = AgentConnection.reason(e, client.agent());
+                                terminal.printError(
                                         "Watch errored: type=%s error=\"%s\" retry=%ds"
-                                                .formatted(watch.type(), why, retry.toSeconds()));
+                                                .formatted(
+                                                        watch.type(), reason, retry.toSeconds()));
                             })
                     .run();
         } catch (IOException e) {
@@ -95,14 +96,14 @@ final class WatchCommand {
                 if (!flags.isOn("keep-running")) {
                     throw new IOException(failed, e);
                 }
-                terminal.complain(failed);
+                terminal.printError(failed);
                 return true;
             }
         };
     }
 
     private static boolean show(JsonNode result, Terminal terminal) {
-        terminal.sayJson(result);
+        terminal.printJson(result);
         return false;
     }
 }

@@ -25,7 +25,7 @@ class AclCommandsTest {
     }
 
     @Test
-    void tokenIsCreatedFromOptionsAndShownAsConsulDoes() {
+    void createsTokenFromFlagsAndPrintsConsulFormat() {
         line.on("PUT /v1/acl/token", 200, TOKEN);
 
         var result =
@@ -63,14 +63,14 @@ class AclCommandsTest {
     }
 
     @Test
-    void tokenWithoutGrantsIsNotCreated() {
+    void rejectsTokenWithoutGrants() {
         assertThat(line.run("acl", "token", "create", "-description=t").err())
                 .startsWith("Cannot create a token without specifying -policy-name");
         assertThat(line.requests()).isEmpty();
     }
 
     @Test
-    void beginningOfAnIdIsEnough() {
+    void resolvesUniqueIdPrefix() {
         line.on("GET /v1/acl/tokens", 200, "[" + TOKEN + ",{\"AccessorID\":\"16ff\"}]")
                 .on("DELETE /v1/acl/token/" + ID, 200, "true");
 
@@ -83,7 +83,7 @@ class AclCommandsTest {
     }
 
     @Test
-    void updateOfATokenReplacesOnlyThePoliciesThatAreGivenAnew() {
+    void tokenUpdateReplacesOnlySpecifiedFields() {
         String path = "/v1/acl/token/" + ID;
         String merged =
                 "PUT %s {\"Policies\":[{\"Name\":\"b\"},{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\"}],\"ServiceIdentities\":[{\"ServiceName\":\"web\"}],\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],\"Description\":\"t\",\"Local\":false}"
@@ -107,7 +107,7 @@ class AclCommandsTest {
     }
 
     @Test
-    void policyIsShownAndListedAsConsulDoes() {
+    void printsPoliciesInConsulFormat() {
         String policy =
                 "{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\",\"Description\":\"d\",\"Rules\":\"acl = \\\"read\\\"\",\"Hash\":\"AP8=\",\"CreateIndex\":1,\"ModifyIndex\":2}";
         line.on("PUT /v1/acl/policy", 200, policy)
@@ -134,7 +134,7 @@ class AclCommandsTest {
     }
 
     @Test
-    void bootstrapWaitsForALeader() throws InterruptedException {
+    void bootstrapWaitsForLeader() throws InterruptedException {
         line.on("PUT /v1/acl/bootstrap", 500, "No cluster leader");
         var result = new CommandLine.Result[1];
         Thread command = Thread.ofVirtual().start(() -> result[0] = line.run("acl", "bootstrap"));
@@ -150,7 +150,7 @@ class AclCommandsTest {
     }
 
     @Test
-    void checkNamesTheRuleThatDecides() {
+    void checkPrintsDecidingRule() {
         line.on(
                 "GET /v1/acl/token/self?expanded=",
                 200,
@@ -160,17 +160,17 @@ class AclCommandsTest {
                 {"Name":"two","Rules":"service \\"web\\" { policy = \\"write\\" }"}]}
                 """);
 
-        var may = line.run("acl", "check", "service:write", "web");
-        assertThat(may.out())
+        var allowed = line.run("acl", "check", "service:write", "web");
+        assertThat(allowed.out())
                 .isEqualTo(
                         "'service:write' on \"web\": yes, by policy \"two\": service \"web\" { policy = \"write\" }\n");
-        var mayNot = line.run("acl", "check", "key:read", "x");
-        assertThat(mayNot.code()).isEqualTo(2);
-        assertThat(mayNot.err()).isEqualTo("'key:read' on \"x\": no, by the default policy\n");
+        var denied = line.run("acl", "check", "key:read", "x");
+        assertThat(denied.code()).isEqualTo(2);
+        assertThat(denied.err()).isEqualTo("'key:read' on \"x\": no, by the default policy\n");
     }
 
     @Test
-    void refusalsAreListedWithTheRuleThatIsMissing() {
+    void listsDenialsWithMissingRule() {
         line.on(
                 "GET /v1/acl/denials",
                 200,
@@ -187,7 +187,7 @@ class AclCommandsTest {
     }
 
     @Test
-    void agentTokenIsSet() {
+    void setsAgentToken() {
         line.on("PUT /v1/agent/token/agent", 200, "");
         assertThat(line.run("acl", "set-agent-token", "agent", "s").out())
                 .isEqualTo("ACL token \"agent\" set successfully\n");

@@ -12,7 +12,7 @@ import com.tngtech.archunit.lang.ArchRule;
 @AnalyzeClasses(packages = "registry.cli", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     @ArchTest
-    static final ArchRule knowsNoLibraryOfTheAgent =
+    static final ArchRule doesNotDependOnAgentLibraries =
             classes()
                     .should()
                     .onlyDependOnClassesThat(

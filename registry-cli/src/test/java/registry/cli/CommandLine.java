@@ -20,12 +20,12 @@ import java.util.concurrent.Executors;
 /** Runs commands in this JVM against a stub HTTP server that records requests. */
 final class CommandLine implements AutoCloseable {
     private final HttpServer server;
-    private final Map<String, Answer> answers = new ConcurrentHashMap<>();
+    private final Map<String, StubResponse> responses = new ConcurrentHashMap<>();
     private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
     private final Map<String, String> environment = new HashMap<>();
     private final Map<String, String> headers = new ConcurrentHashMap<>();
 
-    private record Answer(int status, String body) {}
+    private record StubResponse(int status, String body) {}
 
     /** The exit code and output of a command. */
     record Result(int code, String out, String err) {}
@@ -33,7 +33,7 @@ final class CommandLine implements AutoCloseable {
     CommandLine() throws IOException {
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
-        server.createContext("/", this::answer);
+        server.createContext("/", this::respond);
         server.start();
         environment.put("CONSUL_HTTP_ADDR", address());
     }
@@ -44,7 +44,7 @@ final class CommandLine implements AutoCloseable {
 
     /** Sets the response to {@code METHOD path?query}. */
     CommandLine on(String request, int status, String body) {
-        answers.put(request, new Answer(status, body));
+        responses.put(request, new StubResponse(status, body));
         return this;
     }
 
@@ -63,29 +63,30 @@ final class CommandLine implements AutoCloseable {
         return headers.getOrDefault(name, "");
     }
 
-    private void answer(HttpExchange exchange) throws IOException {
+    private void respond(HttpExchange exchange) throws IOException {
         String request = exchange.getRequestMethod() + " " + exchange.getRequestURI();
         String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
         requests.add(body.isEmpty() ? request : request + " " + body);
         headers.clear();
         exchange.getRequestHeaders()
                 .forEach((name, values) -> headers.put(name, values.getFirst()));
-        Answer answer = answers.getOrDefault(request, new Answer(404, "unexpected " + request));
-        byte[] bytes = answer.body().getBytes(StandardCharsets.UTF_8);
+        StubResponse response =
+                responses.getOrDefault(request, new StubResponse(404, "unexpected " + request));
+        byte[] bytes = response.body().getBytes(StandardCharsets.UTF_8);
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
         // Unlike an agent, the JDK's server closes the connection on request without sending this
         // header.
         exchange.getResponseHeaders().add("Connection", "close");
-        exchange.sendResponseHeaders(answer.status(), bytes.length == 0 ? -1 : bytes.length);
+        exchange.sendResponseHeaders(response.status(), bytes.length == 0 ? -1 : bytes.length);
         exchange.getResponseBody().write(bytes);
         exchange.close();
     }
 
-    Result run(String... words) {
-        return runWith("", words);
+    Result run(String... args) {
+        return runWith("", args);
     }
 
-    Result runWith(String input, String... words) {
+    Result runWith(String input, String... args) {
         var out = new ByteArrayOutputStream();
         var err = new ByteArrayOutputStream();
         var terminal =
@@ -94,7 +95,7 @@ final class CommandLine implements AutoCloseable {
                         new PrintStream(out, true, StandardCharsets.UTF_8),
                         new PrintStream(err, true, StandardCharsets.UTF_8),
                         environment);
-        int code = new Main(terminal, "consul").run(List.of(words));
+        int code = new Main(terminal, "consul").run(List.of(args));
         return new Result(
                 code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
     }

@@ -21,7 +21,7 @@ class FastJsonParserTest {
                 "{\"a\":1,\"a\":2}",
                 "\"text\"",
             })
-    void readsWhatJacksonReads(String json) {
+    void parsesValidJsonLikeJackson(String json) {
         assertThat(FastJsonParser.read(json.getBytes(UTF_8)))
                 .isEqualTo(Json.tree(json.getBytes(UTF_8)));
     }
@@ -29,7 +29,7 @@ class FastJsonParserTest {
     @ParameterizedTest
     @ValueSource(
             strings = {"{\"a\" 1}", "[1,]", "[01]", "[\"a", "[\"\\x\"]", "tru", "[\"\\u+123\"]"})
-    void refusesWhatJacksonRefuses(String json) {
+    void rejectsInvalidJson(String json) {
         assertThatThrownBy(() -> FastJsonParser.read(json.getBytes(UTF_8)))
                 .isInstanceOf(UncheckedIOException.class);
     }

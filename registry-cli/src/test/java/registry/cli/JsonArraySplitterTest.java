@@ -12,14 +12,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 class JsonArraySplitterTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 7, 100})
-    void handsOutEachObjectWhereverPiecesEnd(int piece) throws IOException {
+    void emitsEachObjectForAnyChunkSize(int chunkSize) throws IOException {
         List<String> objects =
                 List.of("{\"a\":\"}]\\\\\"}", "{}", "{\"b\":[{\"c\":\"\\\"{\"},[]],\"d\":1}");
         byte[] json = ("[\n" + String.join(" ,", objects) + "]").getBytes(UTF_8);
         List<String> found = new ArrayList<>();
         try (var splitter = new JsonArraySplitter(object -> found.add(new String(object, UTF_8)))) {
-            for (int at = 0; at < json.length; at += piece) {
-                splitter.write(json, at, Math.min(piece, json.length - at));
+            for (int at = 0; at < json.length; at += chunkSize) {
+                splitter.write(json, at, Math.min(chunkSize, json.length - at));
             }
         }
         assertThat(found).isEqualTo(objects);

@@ -50,7 +50,7 @@ class MainTest {
     // Output formats.
 
     @Test
-    void peersShowHowFarTheyTrail() {
+    void listPeersShowsReplicationLag() {
         line.on(
                         "GET /v1/operator/raft/configuration",
                         200,
@@ -79,7 +79,7 @@ class MainTest {
 
     /** Service names and keys are untrusted and must not control the user's terminal. */
     @Test
-    void namesOfOthersDoNotMoveTheCursor() {
+    void sanitizesControlCharactersInNames() {
         String name = "x\\u001b]0;T\\u0007\\u009b31m\\u202ey";
         line.on("GET /v1/catalog/services", 200, "{\"%s\": [\"%s\"]}".formatted(name, name))
                 .on("GET /v1/kv/?keys=&separator=%2F", 200, "[\"%s\"]".formatted(name))
@@ -101,13 +101,13 @@ class MainTest {
     }
 
     @Test
-    void aNameWithTwoLinesIsNotTwoServices() {
+    void replacesNewlineInServiceName() {
         line.on("GET /v1/catalog/services", 200, "{\"web\\ndb\": []}");
         assertThat(line.run("catalog", "services").out()).isEqualTo("web?db\n");
     }
 
     @Test
-    void usageIsCounted() {
+    void printsUsageCounts() {
         line.on(
                 "GET /v1/operator/usage",
                 200,
@@ -132,8 +132,8 @@ class MainTest {
                 "operator autopilot get-config | /v1/operator/autopilot/configuration | {\"MinQuorum\":0}",
                 "kv get -recurse a | /v1/kv/a?recurse= | [{\"Key\":\"a\"}]"
             })
-    void answersMayBeJson(String command, String request, String answer) {
-        line.on("GET " + request, 200, answer);
+    void printsResponseAsJson(String command, String request, String response) {
+        line.on("GET " + request, 200, response);
         var words = new ArrayList<>(List.of(command.split(" ")));
         // Flags must precede positional arguments.
         int at =
@@ -144,7 +144,7 @@ class MainTest {
         var result = line.run(words.toArray(String[]::new));
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(Json.tree(result.out().getBytes(StandardCharsets.UTF_8)))
-                .isEqualTo(Json.tree(answer.getBytes(StandardCharsets.UTF_8)));
+                .isEqualTo(Json.tree(response.getBytes(StandardCharsets.UTF_8)));
         words.set(at, "-format=xml");
         assertThat(line.run(words.toArray(String[]::new)).err())
                 .startsWith("Invalid format, valid formats are: pretty, json\n");
@@ -153,7 +153,7 @@ class MainTest {
     // Version and agent startup.
 
     @Test
-    void theVersionMayBeJson() {
+    void printsVersionAsJson() {
         assertThat(line.run("version", "-format=json").out())
                 .contains("    \"Version\": \"1.9.8\",\n");
     }
@@ -166,7 +166,7 @@ class MainTest {
                 "-data-dir=dd -encrypt=x | ==> encrypt has invalid key: illegal base64 data",
                 "-data-dir=dd extra | ==> Unexpected extra arguments: [extra]"
             })
-    void anAgentThatCanNotStartSaysWhy(String words, String error) {
+    void reportsAgentStartupError(String words, String error) {
         var all = new ArrayList<>(List.of("agent"));
         all.addAll(List.of(words.split(" ")));
         var result = line.run(all.toArray(String[]::new));
@@ -176,14 +176,14 @@ class MainTest {
     }
 
     @Test
-    void eachCommandIsDescribedAndDoesSomething() {
+    void everyCommandHasSpecAndAction() {
         assertThat(Main.COMMANDS.names())
                 .filteredOn(name -> !Main.COMMANDS.isGroup(name))
                 .containsExactlyInAnyOrderElementsOf(Main.ACTIONS.keySet());
     }
 
     @Test
-    void flagsOfTheAgentBecomeKeys() throws Exception {
+    void mapsAgentFlagsToConfigKeys() throws Exception {
         var flags = Main.COMMANDS.flags("agent");
         flags.parse(
                 List.of(
@@ -213,7 +213,7 @@ class MainTest {
     }
 
     @Test
-    void oneMemberIsEnoughToJoin() {
+    void joinSucceedsIfOneAddressResponds() {
         line.on(
                         "PUT /v1/agent/join/127.0.0.1:1",
                         500,
@@ -224,7 +224,7 @@ class MainTest {
     }
 
     @Test
-    void historyOfACheckIsATable() {
+    void printsCheckHistoryAsTable() {
         line.on("GET /v1/health/history?check=x", 200, "[]")
                 .on(
                         "GET /v1/health/history?check=disk&node=n2",
@@ -252,7 +252,7 @@ class MainTest {
     // KV commands.
 
     @Test
-    void importedFoldersStayFolders() throws IOException {
+    void importPreservesTrailingSlash() throws IOException {
         // A key's trailing slash is preserved when a prefix is added.
         line.on("PUT /v1/kv/x/cli/?flags=3", 200, "true");
         String folder = write("folder.json", "[{\"key\":\"cli/\",\"flags\":3,\"value\":\"\"}]");
@@ -266,20 +266,20 @@ class MainTest {
     }
 
     @Test
-    void whatTheApiSaysOfPairsCanBeImported() {
+    void importsKvApiResponse() {
         line.on("PUT /v1/kv/cli/a?flags=5", 200, "true");
         check(line.run("kv", "import", pairs("cli/a", 5, "v1")), 0, "Imported: cli/a\n", "");
         assertThat(line.requests()).containsExactly("PUT /v1/kv/cli/a?flags=5 v1");
     }
 
     @Test
-    void aLeadingSlashIsLeftOut() {
+    void stripsLeadingSlashFromKey() {
         line.on("GET /v1/kv/cli/a", 200, pairs("cli/a", 5, "v1"));
         check(line.run("kv", "get", "/cli/a"), 0, "v1\n", "");
     }
 
     @Test
-    void aLockMayBeAcquiredByAWrite() {
+    void putAcquiresLock() {
         line.on("PUT /v1/kv/l?acquire=s", 200, "true");
         check(
                 line.run("kv", "put", "-acquire", "-session=s", "l"),
@@ -289,7 +289,7 @@ class MainTest {
     }
 
     @Test
-    void keysAreEscapedAsGoDoes() {
+    void escapesKeysLikeGo() {
         line.on("PUT /v1/kv/a%20b/%C3%A4%3F%25+=", 200, "true");
         check(line.run("kv", "put", "a b/ä?%+="), 0, "Success! Data written to: a b/ä?%+=\n", "");
     }
@@ -305,7 +305,7 @@ class MainTest {
                     logs | 127 | consul: there is no command "logs"
                     kv get -seperator=x a | 1 | flag provided but not defined: -seperator; did you mean -separator?
                     """)
-    void aMistakeGetsTheNearestWordInTheLastLine(String words, int code, String last) {
+    void suggestsCorrectionForTypo(String words, int code, String last) {
         var result = line.run(words.split(" "));
         assertThat(result.code()).isEqualTo(code);
         assertThat(result.err().lines().toList().getLast()).isEqualTo(last);
@@ -313,14 +313,14 @@ class MainTest {
 
     /** Scripts written for Consul pass flags that are not defined here. */
     @Test
-    void whoWantsASnapshotAgentIsToldWhatToUse() {
+    void snapshotAgentSuggestsAlternatives() {
         var result = line.run("snapshot", "agent", "-interval=1h", "-local-path=/backups");
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.err()).contains("snapshot save FILE", "cron", "snapshot_agent");
     }
 
     @Test
-    void optionsMayFollowArgumentsThatCanNotBeOptions() {
+    void acceptsFlagsAfterArguments() {
         line.on("GET /v1/health/history?check=disk&node=n2", 200, "[]");
         assertThat(line.run("checks", "history", "disk", "-node=n2", "-format=json").out())
                 .isEqualTo("[]\n");
@@ -328,7 +328,7 @@ class MainTest {
     }
 
     @Test
-    void aRefusalAndAMissingLeaderSayWhatToDo() {
+    void printsAdviceForAclAndLeaderErrors() {
         line.on("GET /v1/kv/x", 403, "Permission denied");
         assertThat(line.run("kv", "get", "x").err()).contains("set CONSUL_HTTP_TOKEN");
         line.on("GET /v1/kv/x", 403, "ACL not found");
@@ -340,7 +340,7 @@ class MainTest {
 
     @ParameterizedTest
     @CsvSource({"healthy,0", "degraded,1", "maintenance,1", "flapping,1", "down,2", "unknown,3"})
-    void statusEndsAsMonitoringWantsIt(String state, int code) {
+    void statusUsesNagiosExitCodes(String state, int code) {
         line.on(
                 "GET /v1/health/summary",
                 200,
@@ -352,7 +352,7 @@ class MainTest {
     }
 
     @Test
-    void sessionsAreListedWithTheKeysThatTheyLock() {
+    void listsSessionsWithLockedKeys() {
         line.on(
                 "GET /v1/session/list",
                 200,
@@ -370,7 +370,7 @@ class MainTest {
     // Connection settings.
 
     @Test
-    void theEnvironmentIsConsuls() throws IOException {
+    void honorsConsulEnvironmentVariables() throws IOException {
         line.on("GET /v1/kv/x", 200, pairs("x", 0, "v"))
                 .on("GET /v1/kv/x?dc=dc2&stale=", 200, pairs("x", 0, "v"));
         line.variable("CONSUL_HTTP_TOKEN", "secret").variable("CONSUL_HTTP_AUTH", "me:pw");
@@ -403,7 +403,7 @@ class MainTest {
                 "-http-addr=unix:///none/x | 'Error querying Consul agent: Get \"unix:///none/x/v1/kv/x\": dial unix /none/x: connect: no such file or directory\nCheck that the agent is running, or set its address with -http-addr.'",
                 "-client-cert=x | Error connecting to Consul agent: -client-cert and -client-key must be used together"
             })
-    void optionsThatCanNotBeHonouredAreRefused(String option, String error) {
+    void rejectsInvalidConnectionFlags(String option, String error) {
         check(line.run("kv", "get", option, "x"), 1, "", error + "\n");
     }
 

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 
 class TextTableTest {
     @Test
-    void linesHaveNoBlanksAtTheEnd() {
+    void trimsTrailingWhitespace() {
         assertThat(new TextTable(2).row("a", "b").row("long", "").text())
                 .isEqualTo("a     b\nlong");
     }
@@ -16,7 +16,7 @@ class TextTableTest {
      * to format.
      */
     @Test
-    void blanksInANameTakeNoTime() {
+    void formatsLongRunOfSpacesInLinearTime() {
         String name = " ".repeat(2_000_000) + "x";
 
         assertThat(new TextTable(2).row(name).text()).isEqualTo(name);

@@ -37,7 +37,7 @@ class TlsCommandsTest {
     @TempDir static Path dir;
 
     @BeforeAll
-    static void createAuthority() throws Exception {
+    static void createCa() throws Exception {
         assertThat(ca())
                 .isEqualTo(
                         "==> Saved %1$s/consul-agent-ca.pem\n==> Saved %1$s/consul-agent-ca-key.pem\n"
@@ -61,7 +61,7 @@ class TlsCommandsTest {
     }
 
     private static String ca(String... words) throws Exception {
-        return run("tls ca create", new TlsCommands(dir)::createAuthority, words);
+        return run("tls ca create", new TlsCommands(dir)::createCa, words);
     }
 
     private static String cert(String... words) throws Exception {
@@ -86,7 +86,7 @@ class TlsCommandsTest {
     }
 
     @Test
-    void anAuthoritySignsCertificatesOfServersAndClients() throws Exception {
+    void caSignsServerAndClientCertificates() throws Exception {
         X509Certificate authority = read("consul-agent-ca.pem");
         assertThat(authority.getBasicConstraints()).isGreaterThanOrEqualTo(0);
         assertThat(authority.getKeyUsage()[5]).as("may sign certificates").isTrue();
@@ -124,8 +124,8 @@ class TlsCommandsTest {
     }
 
     @Test
-    void anAuthorityMayHaveAnyKindOfKey() throws Exception {
-        var made =
+    void acceptsCaWithRsaKey() throws Exception {
+        var keytool =
                 new ProcessBuilder(
                                 Path.of(System.getProperty("java.home"), "bin", "keytool")
                                         .toString(),
@@ -144,8 +144,8 @@ class TlsCommandsTest {
                                 "secret")
                         .redirectErrorStream(true)
                         .start();
-        assertThat(made.getInputStream().readAllBytes()).isNotNull();
-        assertThat(made.waitFor()).isZero();
+        assertThat(keytool.getInputStream().readAllBytes()).isNotNull();
+        assertThat(keytool.waitFor()).isZero();
         var store = KeyStore.getInstance(dir.resolve("store").toFile(), "secret".toCharArray());
         write("ours.pem", "CERTIFICATE", store.getCertificate("mykey").getEncoded());
         write(
@@ -156,15 +156,15 @@ class TlsCommandsTest {
         requireSigned(read("dc1-client-consul-0.pem"), read("ours.pem"));
     }
 
-    private void write(String file, String what, byte[] der) throws IOException {
+    private void write(String file, String pemLabel, byte[] der) throws IOException {
         String text = Base64.getMimeEncoder().encodeToString(der);
         Files.writeString(
                 dir.resolve(file),
-                "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n".formatted(what, text));
+                "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n".formatted(pemLabel, text));
     }
 
     @Test
-    void aKeyIsItsOwnersAndNothingIsOverwritten() throws Exception {
+    void protectsKeyFileAndDoesNotOverwriteIt() throws Exception {
         assertThat(
                         PosixFilePermissions.toString(
                                 Files.getPosixFilePermissions(
@@ -178,7 +178,7 @@ class TlsCommandsTest {
     }
 
     @Test
-    void anotherAuthorityIsAnother() throws Exception {
+    void rejectsCertificateAndKeyOfDifferentCa() throws Exception {
         ca("-domain", "other");
         cert("-client", "-domain", "other");
         assertThatThrownBy(() ->
@@ -190,7 +190,7 @@ class TlsCommandsTest {
     }
 
     @Test
-    void whatIsWrongIsTold() {
+    void reportsInvalidFlags() {
         assertThatThrownBy(() -> cert("-server", "-domain", "none"))
                 .hasMessageStartingWith("Error reading CA: ");
         assertThatThrownBy(TlsCommandsTest::cert)

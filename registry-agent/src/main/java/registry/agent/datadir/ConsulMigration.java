@@ -104,7 +104,7 @@ public final class ConsulMigration {
                 "imported registrations from Consul: services={} checks={}",
                 found.services().size(),
                 found.checks().size());
-        found.refused()
+        found.skipped()
                 .forEach(line ->
                         log.warn("skipped Consul registration during import: reason=\"{}\"", line));
         if (ConsulState.isAt(dataDir)) {
@@ -125,10 +125,10 @@ public final class ConsulMigration {
     /**
      * The services and checks that were registered through Consul's API.
      *
-     * @param refused the reason for each registration that was skipped
+     * @param skipped the reason for each registration that was skipped
      */
     record Registrations(
-            List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> refused) {}
+            List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> skipped) {}
 
     /**
      * Parses the registrations in Consul's files, skipping those that are invalid or not allowed.
@@ -136,24 +136,24 @@ public final class ConsulMigration {
      * @param scriptsEnabled whether script checks may be registered through the API
      */
     static Registrations registrations(ConsulAgentStateReader files, boolean scriptsEnabled) {
-        List<String> refused = new ArrayList<>(files.unreadable());
+        List<String> skipped = new ArrayList<>(files.unreadable());
         List<ServiceDefinition> services =
-                read(files.services(), ServiceDefinitionParser::service, refused);
+                read(files.services(), ServiceDefinitionParser::service, skipped);
         List<CheckDefinition> checks =
                 new ArrayList<>(
-                        read(files.checks(), in -> in.record(CheckDefinition.class), refused));
+                        read(files.checks(), in -> in.record(CheckDefinition.class), skipped));
         checks.removeIf(check -> {
             boolean isSkipped = check.isScript() && !scriptsEnabled;
             if (isSkipped) {
-                refused.add("check " + check.id() + ": enable_script_checks is false");
+                skipped.add("check " + check.id() + ": enable_script_checks is false");
             }
             return isSkipped;
         });
-        return new Registrations(services, checks, refused);
+        return new Registrations(services, checks, skipped);
     }
 
     private static <T> List<T> read(
-            List<ObjectNode> bodies, Function<RequestBodyDecoder, T> reader, List<String> refused) {
+            List<ObjectNode> bodies, Function<RequestBodyDecoder, T> reader, List<String> skipped) {
         List<T> read = new ArrayList<>();
         for (ObjectNode body : bodies) {
             try {
@@ -167,7 +167,7 @@ public final class ConsulMigration {
                                     return definition;
                                 }));
             } catch (ApiException e) {
-                refused.add(body.path("ID").asText() + ": " + e.text());
+                skipped.add(body.path("ID").asText() + ": " + e.text());
             }
         }
         return read;

@@ -57,7 +57,7 @@ class ConsulMigrationTest {
         file(
                 "services/b",
                 "{\"Source\":\"local\",\"Service\":{\"ID\":\"file\",\"Service\":\"file\"}}");
-        assertThat(read().refused()).isEmpty();
+        assertThat(read().skipped()).isEmpty();
         ServiceDefinition web = read().services().getFirst();
         assertThat(read().services()).hasSize(1);
         assertThat(web.id()).isEqualTo("web-1");
@@ -107,7 +107,7 @@ class ConsulMigrationTest {
                     assertThat(http.kindMembers().get("Header")).hasToString("{\"A\":[\"b\"]}");
                     assertThat(http.serviceId()).isEqualTo("web-1");
                 });
-        assertThat(read.refused()).singleElement().asString().contains("kind OSService");
+        assertThat(read.skipped()).singleElement().asString().contains("kind OSService");
     }
 
     @Test
@@ -117,7 +117,7 @@ class ConsulMigrationTest {
                 "{\"Check\":{\"CheckID\":\"script\",\"Name\":\"c\"},\"ChkType\":{\"ScriptArgs\":[\"true\"],\"Interval\":10000000000}}");
         assertThat(read(true).checks()).hasSize(1);
         assertThat(read(false).checks()).isEmpty();
-        assertThat(read(false).refused())
+        assertThat(read(false).skipped())
                 .containsExactly("check script: enable_script_checks is false");
     }
 
@@ -125,7 +125,7 @@ class ConsulMigrationTest {
     void reportsUnreadableFiles() throws Exception {
         file("services/cut", "{\"Service\":{\"ID\":\"a\"");
         assertThat(read().services()).isEmpty();
-        assertThat(read().refused()).singleElement().asString().contains("services/cut: ");
+        assertThat(read().skipped()).singleElement().asString().contains("services/cut: ");
     }
 
     @Test

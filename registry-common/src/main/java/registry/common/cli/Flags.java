@@ -29,7 +29,7 @@ public final class Flags {
      * @param form the placeholder for its value: empty for a boolean flag, {@code <number>}, {@code
      *     <value>}, {@code <value>...} for a repeatable flag, or {@code <pretty|json>}
      */
-    private record Flag(String form, String meaning) {
+    private record Flag(String form, String description) {
         private boolean isSwitch() {
             return form.isEmpty();
         }
@@ -70,20 +70,20 @@ public final class Flags {
      * @return false if the user requested help
      * @throws UsageException with Go's error message if a flag is invalid
      */
-    public boolean parse(List<String> words, boolean anywhere) {
-        List<String> before = new ArrayList<>();
-        int at = 0;
-        while (at < words.size()) {
-            String word = words.get(at);
+    public boolean parse(List<String> words, boolean allowTrailingFlags) {
+        List<String> positional = new ArrayList<>();
+        int position = 0;
+        while (position < words.size()) {
+            String word = words.get(position);
             if (word.length() < 2 || word.charAt(0) != '-') {
-                if (!anywhere) {
+                if (!allowTrailingFlags) {
                     break;
                 }
-                before.add(word);
-                at++;
+                positional.add(word);
+                position++;
                 continue;
             }
-            at++;
+            position++;
             if (word.equals("--")) {
                 break;
             }
@@ -104,15 +104,15 @@ public final class Flags {
             if (value == null && flag.isSwitch()) {
                 value = "true";
             } else if (value == null) {
-                if (at == words.size()) {
+                if (position == words.size()) {
                     throw misuse("flag needs an argument: -" + name);
                 }
-                value = words.get(at++);
+                value = words.get(position++);
             }
             accept(name, flag, value);
         }
-        before.addAll(words.subList(at, words.size()));
-        arguments = List.copyOf(before);
+        positional.addAll(words.subList(position, words.size()));
+        arguments = List.copyOf(positional);
         return true;
     }
 
@@ -180,8 +180,8 @@ public final class Flags {
         return get(name, "");
     }
 
-    public String get(String name, String absent) {
-        return given.getOrDefault(name, List.of(absent)).getLast();
+    public String get(String name, String defaultValue) {
+        return given.getOrDefault(name, List.of(defaultValue)).getLast();
     }
 
     /**
@@ -189,8 +189,8 @@ public final class Flags {
      *
      * @throws UsageException if the value is invalid or negative
      */
-    public Duration duration(String name, String absent) {
-        String text = get(name, absent);
+    public Duration duration(String name, String defaultValue) {
+        String text = get(name, defaultValue);
         try {
             Duration value = GoDuration.parse(text);
             if (value.isNegative()) {
@@ -208,14 +208,13 @@ public final class Flags {
      *
      * @throws UsageException if the value is not an integer or is less than {@code min}
      */
-    public int number(String name, int least, int absent) {
-        String text = get(name, Integer.toString(absent));
-        if (text.matches("[0-9]{1,9}") && Integer.parseInt(text) >= least) {
+    public int number(String name, int min, int defaultValue) {
+        String text = get(name, Integer.toString(defaultValue));
+        if (text.matches("[0-9]{1,9}") && Integer.parseInt(text) >= min) {
             return Integer.parseInt(text);
         }
         throw new UsageException(
-                "Invalid -%s \"%s\": must be an integer of at least %d"
-                        .formatted(name, text, least));
+                "Invalid -%s \"%s\": must be an integer of at least %d".formatted(name, text, min));
     }
 
     public List<String> all(String name) {
@@ -255,19 +254,19 @@ public final class Flags {
     /** The options as a usage text lists them. */
     String help() {
         var text = new StringBuilder();
-        meanings()
+        descriptions()
                 .forEach((option, meaning) ->
                         text.append("\n  %s\n     %s\n".formatted(option, meaning)));
         return text.toString();
     }
 
     /** Returns the description of each flag by its synopsis, such as {@code -name=<value>}. */
-    Map<String, String> meanings() {
+    Map<String, String> descriptions() {
         Map<String, String> meanings = new LinkedHashMap<>();
         known.forEach((name, flag) ->
                 meanings.put(
                         "-" + name + (flag.isSwitch() ? "" : "=" + flag.form().replace("...", "")),
-                        flag.meaning() + (flag.isRepeatable() ? " May be repeated." : "")));
+                        flag.description() + (flag.isRepeatable() ? " May be repeated." : "")));
         return meanings;
     }
 }

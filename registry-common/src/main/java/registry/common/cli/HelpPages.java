@@ -25,12 +25,12 @@ public record HelpPages(Class<?> program, CommandSpecs commands, String shared) 
 
     /** In the format of man(7). */
     public String manual() {
-        Map<String, String> common = commands.shared(shared).meanings();
+        Map<String, String> common = commands.shared(shared).descriptions();
         var verbs = new StringBuilder();
         names().forEach(name -> {
             verbs.append(".SS \"%s\"\n".formatted(escaped(commands.call(name))));
             verbs.append(escaped(commands.purpose(name))).append('\n');
-            Map<String, String> own = new LinkedHashMap<>(commands.flags(name).meanings());
+            Map<String, String> own = new LinkedHashMap<>(commands.flags(name).descriptions());
             own.entrySet().removeAll(common.entrySet());
             verbs.append(options(own));
         });
@@ -63,7 +63,7 @@ public record HelpPages(Class<?> program, CommandSpecs commands, String shared) 
             }
             Set<String> options = next.computeIfAbsent(path, unused -> new TreeSet<>());
             commands.flags(name)
-                    .meanings()
+                    .descriptions()
                     .keySet()
                     .forEach(option -> options.add(option.replaceAll("=.*", "")));
         });

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 public record MarkdownReference(String program, CommandSpecs commands, String sharedFlags) {
     /** Returns the page, with the given Markdown paragraph below its title. */
     public String render(String introduction) {
-        Map<String, String> common = commands.shared(sharedFlags).meanings();
+        Map<String, String> common = commands.shared(sharedFlags).descriptions();
         var page = new StringBuilder();
         page.append(
                 "<!-- Generated from commands.txt. Do not edit this page; run `make reference`. -->\n\n");
@@ -32,7 +32,7 @@ public record MarkdownReference(String program, CommandSpecs commands, String sh
         }
         section.append("\n```text\n%s %s\n```\n".formatted(program, commands.call(name)));
 
-        Map<String, String> all = commands.flags(name).meanings();
+        Map<String, String> all = commands.flags(name).descriptions();
         Map<String, String> own = new LinkedHashMap<>(all);
         own.entrySet().removeAll(common.entrySet());
         section.append(table(own));

@@ -12,9 +12,9 @@ public final class SpellingSuggestions {
      * close.
      */
     public static String of(String word, Collection<String> known) {
-        int most = word.length() < 3 ? 0 : word.length() < 6 ? 1 : 2;
+        int maxDistance = word.length() < 3 ? 0 : word.length() < 6 ? 1 : 2;
         return known.stream()
-                .filter(each -> distance(word, each) <= most)
+                .filter(each -> distance(word, each) <= maxDistance)
                 .min(
                         Comparator.comparingInt((String each) -> distance(word, each))
                                 .thenComparing(Comparator.naturalOrder()))

@@ -16,9 +16,9 @@ public record IpNetwork(InetAddress address, int bits) {
     public static IpNetwork parse(String text) {
         int slash = text.indexOf('/');
         InetAddress address = InetAddress.ofLiteral(slash < 0 ? text : text.substring(0, slash));
-        int all = address.getAddress().length * 8;
-        int bits = slash < 0 ? all : Integer.parseInt(text.substring(slash + 1));
-        if (bits < 0 || bits > all) {
+        int addressBits = address.getAddress().length * 8;
+        int bits = slash < 0 ? addressBits : Integer.parseInt(text.substring(slash + 1));
+        if (bits < 0 || bits > addressBits) {
             throw new IllegalArgumentException("invalid prefix length " + bits);
         }
         return new IpNetwork(address, bits);
@@ -29,14 +29,14 @@ public record IpNetwork(InetAddress address, int bits) {
      * contained.
      */
     public boolean contains(InetAddress other) {
-        byte[] own = address.getAddress();
+        byte[] prefix = address.getAddress();
         byte[] bytes = other.getAddress();
-        if (own.length != bytes.length) {
+        if (prefix.length != bytes.length) {
             return false;
         }
         for (int bit = 0; bit < bits; bit++) {
             int mask = 0x80 >> (bit & 7);
-            if ((bytes[bit >> 3] & mask) != (own[bit >> 3] & mask)) {
+            if ((bytes[bit >> 3] & mask) != (prefix[bit >> 3] & mask)) {
                 return false;
             }
         }

@@ -30,12 +30,12 @@ class FlagsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"-data-dir /x", "-data-dir=/x", "--data-dir /x", "--data-dir=/x"})
-    void aValueStandsBehindABlankOrAnEqualsSign(String line) {
+    void acceptsValueAfterSpaceOrEqualsSign(String line) {
         assertThat(parse(line.split(" ", -1)).get("data-dir")).isEqualTo("/x");
     }
 
     @Test
-    void aSwitchTakesAValueOnlyBehindTheEqualsSign() {
+    void booleanFlagTakesValueOnlyAfterEqualsSign() {
         parse("-server", "false");
         assertThat(flags.isOn("server")).isTrue();
         assertThat(flags.arguments()).containsExactly("false");
@@ -43,33 +43,33 @@ class FlagsTest {
     }
 
     @Test
-    void optionsEndAtTheFirstOtherWord() {
+    void stopsAtFirstPositionalArgument() {
         parse("-server", "child", "-c", "-server=false");
         assertThat(flags.isOn("server")).isTrue();
         assertThat(flags.arguments()).containsExactly("child", "-c", "-server=false");
     }
 
     @Test
-    void aSingleDashIsAWordAndTwoEndTheOptions() {
+    void treatsDashAsArgumentAndDoubleDashAsTerminator() {
         assertThat(parse("-").arguments()).containsExactly("-");
         assertThat(parse("--", "-server").arguments()).containsExactly("-server");
     }
 
     @Test
-    void theLastValueCountsUnlessAllDo() {
+    void lastValueWinsUnlessFlagIsRepeatable() {
         parse("-data-dir=a", "-join=a", "-data-dir=b", "-join", "b");
         assertThat(flags.get("data-dir")).isEqualTo("b");
         assertThat(flags.all("join")).containsExactly("a", "b");
     }
 
     @Test
-    void orderOverSeveralOptionsIsKept() {
+    void preservesOrderAcrossFlags() {
         parse("-file=1", "-join=2", "-port=3", "-file=4");
         assertThat(flags.inOrder(Set.of("file", "join"))).containsExactly("1", "2", "4");
     }
 
     @Test
-    void anEmptyValueIsAValue() {
+    void acceptsEmptyValueAndValueWithDash() {
         assertThat(parse("-data-dir=").get("data-dir", "absent")).isEmpty();
         assertThat(parse("-data-dir", "-server").get("data-dir")).isEqualTo("-server");
     }
@@ -87,7 +87,7 @@ class FlagsTest {
                 "---x | bad flag syntax: ---x",
                 "-=x | bad flag syntax: -=x"
             })
-    void misuseIsToldInGosWords(String word, String message) {
+    void reportsErrorsWithGoMessages(String word, String message) {
         assertThatThrownBy(() -> parse(word))
                 .isInstanceOf(Flags.UsageException.class)
                 .hasMessageStartingWith(message + "\nUsage:\n\n  -data-dir=<value>\n");
@@ -95,7 +95,7 @@ class FlagsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"-h", "-help", "--help"})
-    void helpIsAlwaysKnown(String word) {
+    void recognizesHelpFlags(String word) {
         assertThat(flags.parse(List.of("-server", word), false)).isFalse();
     }
 }
