@@ -10,7 +10,7 @@ import registry.agent.token.AgentTokenType;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
-/** Binds {@code acl}, and the keys from which older versions of Consul knew the same. */
+/** Binds the {@code acl} section and the equivalent top-level keys of older Consul versions. */
 record AclBinder(Settings settings, Settings acl) {
     private static final List<String> DOWN_POLICIES =
             List.of("extend-cache", "async-cache", "allow", "deny");
@@ -36,7 +36,8 @@ record AclBinder(Settings settings, Settings acl) {
                                 : management.isEmpty() ? "" : "tokens.initial_management";
         throwIf(
                 !enabled && !acl.has("enabled") && !asks.isEmpty(),
-                "acl.%s is set without acl.enabled, so everybody could do everything: set acl.enabled to true, or to false to start without access control",
+                "acl.%s is set but ACLs are not enabled, so all requests would be "
+                        + "allowed: set acl.enabled to true, or to false to run without ACLs",
                 asks);
         String downPolicy = text("down_policy", "acl_down_policy");
         throwIf(!DOWN_POLICIES.contains(downPolicy), "invalid ACL down policy \"%s\"", downPolicy);

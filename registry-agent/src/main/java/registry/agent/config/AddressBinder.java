@@ -14,7 +14,10 @@ import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig.Addresses;
 import registry.common.net.IpAddresses;
 
-/** Which addresses the agent listens on, and which it tells others. Source: Consul 1.9.8. */
+/**
+ * Binds the addresses on which the agent listens and the addresses that it advertises, by the rules
+ * of Consul 1.9.8.
+ */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final String UNIX = "unix://";
     private static final Pattern PROVIDER = Pattern.compile("(?:^|\\s)provider=([\\w-]*)");
@@ -39,8 +42,8 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * What was set, else what is bound; if that is every address, the one address of the host that
-     * others can reach.
+     * Returns {@code advertise_addr} if it is set, and otherwise the bind address. For a wildcard
+     * bind address, returns the host's only private IPv4 or public IPv6 address.
      */
     private String advertise(String bind) {
         String text = settings.text("advertise_addr");
@@ -63,15 +66,16 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Addresses that clients reach a protocol on: its own of {@code addresses}, else {@code
-     * client_addr}. Sockets of the file system begin with {@code unix://}.
+     * Returns the addresses on which a client protocol listens: its key in {@code addresses}, or
+     * else {@code client_addr}. The address of a Unix socket starts with {@code unix://}.
      */
     List<String> listeners(String protocol) {
         String own = settings.section("addresses").text(protocol);
         String key = own.isEmpty() ? "client_addr" : "addresses." + protocol;
         String text = expanded(key, own.isEmpty() ? settings.text("client_addr") : own).strip();
         if (text.isEmpty()) {
-            warnings.accept("client_addr is empty: %s listens nowhere".formatted(protocol));
+            warnings.accept(
+                    "client_addr is empty: %s will not listen on any address".formatted(protocol));
             return List.of();
         }
         var listeners = new LinkedHashSet<String>();
@@ -83,22 +87,26 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
                 listeners.add(address);
             } else if (!own.isEmpty()) {
                 throw new ConfigException(
-                        "%s: \"%s\": only HTTP without TLS listens on UNIX sockets, see addresses.http"
+                        "%s: \"%s\": Unix sockets are supported only for plain HTTP, in addresses.http"
                                 .formatted(key, address));
             }
         }
         return List.copyOf(listeners);
     }
 
-    /** Nodes to join, without those that a cloud would have to tell. */
+    /**
+     * Returns the join addresses under {@code key}. Cloud auto-join entries are skipped with a
+     * warning.
+     */
     List<String> join(String key) {
         var nodes = new ArrayList<String>();
         for (String text : settings.texts(key)) {
             Matcher provider = PROVIDER.matcher(text);
             if (provider.find()) {
-                // The rest may hold the account's secret.
+                // Log only the provider, because the rest of the entry may contain credentials.
                 warnings.accept(
-                        "%s: \"provider=%s\" is not supported, nodes are not looked up in a cloud: name servers by address or DNS name"
+                        ("%s: cloud auto-join (\"provider=%s\") is not supported: list the "
+                                        + "servers by IP address or DNS name")
                                 .formatted(key, provider.group(1)));
             } else if (text.contains("{{")) {
                 nodes.addAll(List.of(expanded(key, text).split("\\s+", -1)));
@@ -109,7 +117,10 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         return List.copyOf(nodes);
     }
 
-    /** Those that were set, over them lan, wan and each with its family. */
+    /**
+     * Returns the configured tagged addresses plus {@code lan}, {@code wan} and their IPv4 or IPv6
+     * variants, which take precedence.
+     */
     private SortedMap<String, String> tagged(String advertise) {
         String text = settings.text("advertise_addr_wan");
         String advertiseWan = text.isEmpty() ? advertise : specific("advertise_addr_wan", text);
@@ -149,7 +160,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         return address;
     }
 
-    /** In the one form that others are told and compare. */
+    /** Validates an IP address and returns its canonical form, which other agents compare. */
     private static String ip(String key, String text) {
         String address = IpAddresses.withoutBrackets(text);
         throwIf(!IpAddresses.isIp(address), "%s: \"%s\" is not an IP address", key, text);

@@ -21,16 +21,16 @@ import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 
 /**
- * Address templates as in {@code {{ GetPrivateIP }}}: text around actions in braces, each a
- * pipeline that begins with addresses of the host and ends with text. Source:
- * pkg.go.dev/github.com/hashicorp/go-sockaddr/template
+ * Evaluates go-sockaddr templates such as <code>{{ GetPrivateIP }}</code>. Each action in braces is
+ * a pipeline that starts with the host's addresses and produces a string. See
+ * pkg.go.dev/github.com/hashicorp/go-sockaddr/template.
  */
 record AddressTemplate(String key, HostDefaults host) {
     private static final Pattern ACTION = Pattern.compile("\\{\\{-?(.*?)-?}}", Pattern.DOTALL);
     private static final Pattern WORD =
             Pattern.compile("\\s*(\"((?:[^\"\\\\]|\\\\.)*)\"|`([^`]*)`|(\\|)|([^\\s|\"`]+))");
 
-    /** Networks that are not routed on the Internet. Source: RFC 6890 */
+    /** The special-purpose networks of RFC 6890, which are not routed on the Internet. */
     private static final List<IpNetwork> RFC_6890 =
             networks(
                     "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24"
@@ -38,7 +38,7 @@ record AddressTemplate(String key, HostDefaults host) {
                             + " 203.0.113.0/24 240.0.0.0/4 ::1/128 ::/128 64:ff9b::/96 100::/64 2001::/23"
                             + " 2001:db8::/32 2002::/16 fc00::/7 fe80::/10");
 
-    /** Networks by the number of the RFC that reserves them. */
+    /** Reserved networks, by the number of their RFC. */
     private static final Map<String, List<IpNetwork>> RFCS =
             Map.of(
                     "1918", networks("10.0.0.0/8 172.16.0.0/12 192.168.0.0/16"),
@@ -46,7 +46,10 @@ record AddressTemplate(String key, HostDefaults host) {
                     "6598", networks("100.64.0.0/10"),
                     "6890", RFC_6890);
 
-    /** The text with addresses in the place of its actions; {@code key} is for messages. */
+    /**
+     * Replaces each action in {@code text} with its result. {@code key} names the setting in error
+     * messages.
+     */
     static String expand(String key, String text, HostDefaults host) {
         Matcher action = ACTION.matcher(text);
         var expanded = new StringBuilder();
@@ -57,11 +60,18 @@ record AddressTemplate(String key, HostDefaults host) {
             action.appendReplacement(expanded, Matcher.quoteReplacement(value));
         }
         String result = action.appendTail(expanded).toString().strip();
-        throwIf(any && result.isEmpty(), "%s: %s: this host has no such address", key, text);
+        throwIf(
+                any && result.isEmpty(),
+                "%s: %s: no address of this host matches the template",
+                key,
+                text);
         return any ? result : text;
     }
 
-    /** Addresses that other hosts can reach: private ones of IPv4, or public ones of IPv6. */
+    /**
+     * Returns the addresses that can be advertised: private IPv4 addresses, or public IPv6
+     * addresses.
+     */
     static List<String> reachable(boolean v6, HostDefaults host) {
         return new AddressTemplate("", host)
                 .forwardable(!v6).stream()
@@ -75,7 +85,8 @@ record AddressTemplate(String key, HostDefaults host) {
         String text = null;
         for (List<String> step : steps(pipeline)) {
             if (text != null) {
-                throw fault(String.join(" ", step), "nothing may follow an address");
+                throw fault(
+                        String.join(" ", step), "no function may follow one that returns a string");
             }
             if (addresses == null) {
                 addresses = source(step);
@@ -94,7 +105,8 @@ record AddressTemplate(String key, HostDefaults host) {
         }
         if (text == null) {
             throw fault(
-                    pipeline.strip(), "it has to end with attr or join, as in | attr \"address\"");
+                    pipeline.strip(),
+                    "the pipeline must end with attr or join, for example | attr \"address\"");
         }
         return text;
     }
@@ -119,12 +131,15 @@ record AddressTemplate(String key, HostDefaults host) {
             at = word.end();
         }
         if (!pipeline.substring(at).isBlank() || steps.stream().anyMatch(List::isEmpty)) {
-            throw fault(pipeline.strip(), "expected functions with | between them");
+            throw fault(pipeline.strip(), "expected functions separated by |");
         }
         return steps;
     }
 
-    /** What a pipeline begins with; GetPrivateIP and its like are a whole one. */
+    /**
+     * Evaluates the first function of a pipeline. Functions such as {@code GetPrivateIP} are
+     * complete pipelines.
+     */
     private List<HostAddress> source(List<String> step) {
         return switch (step.getFirst()) {
             case "GetAllInterfaces" -> host.addresses();
@@ -136,12 +151,12 @@ record AddressTemplate(String key, HostDefaults host) {
             case "range", "with" ->
                     throw fault(
                             step.getFirst(),
-                            "not supported; several addresses are written as in | join \"address\" \" \"");
+                            "not supported; to list several addresses, use | join \"address\" \" \"");
             default -> throw unknown(step.getFirst());
         };
     }
 
-    /** Addresses that others can reach, the best first. */
+    /** Returns the routable addresses, in order of preference. */
     private List<HostAddress> forwardable(boolean isPrivate) {
         return host.addresses().stream()
                 .filter(each -> each.isUp() && isForwardable(each))
@@ -228,7 +243,7 @@ record AddressTemplate(String key, HostDefaults host) {
             Predicate<String> found = Pattern.compile(expression).asPredicate();
             return each -> found.test(attribute.apply(each));
         } catch (PatternSyntaxException e) {
-            throw fault(expression, "not a regular expression");
+            throw fault(expression, "invalid regular expression");
         }
     }
 
@@ -236,11 +251,14 @@ record AddressTemplate(String key, HostDefaults host) {
         try {
             return texts.stream().map(IpNetwork::parse).toList();
         } catch (IllegalArgumentException e) {
-            throw fault(String.join("|", texts), "not a network as in 10.0.0.0/8");
+            throw fault(String.join("|", texts), "expected a network such as 10.0.0.0/8");
         }
     }
 
-    /** Larger networks and IPv4 come first, unless a dash turns the order. */
+    /**
+     * Returns the order for a list of sort keys. Larger networks and IPv4 sort first, and a leading
+     * {@code -} reverses a key.
+     */
     private Comparator<HostAddress> order(String keys) {
         Comparator<HostAddress> order = (a, b) -> 0;
         for (String key : keys.split(",", -1)) {
@@ -276,7 +294,7 @@ record AddressTemplate(String key, HostDefaults host) {
 
     private String argument(List<String> step, int index) {
         if (step.size() <= index) {
-            throw fault(String.join(" ", step), "an argument is missing");
+            throw fault(String.join(" ", step), "missing argument");
         }
         return step.get(index);
     }
@@ -309,7 +327,7 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     private ConfigException unknown(String name) {
-        return fault(name, "not known in address templates");
+        return fault(name, "not supported in address templates");
     }
 
     private ConfigException fault(String part, String what) {

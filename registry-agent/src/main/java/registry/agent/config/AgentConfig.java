@@ -29,9 +29,9 @@ import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 
 /**
- * What an agent was told by defaults, files and flags, merged and checked. Components have the
- * names of keys, which {@code settings.txt} explains. A new option needs a line there, a component
- * in the record of those who use it, and its value where a binder makes that record.
+ * The agent's configuration after defaults, files and flags have been merged and validated. The
+ * components are named after the keys in {@code settings.txt}. To add a setting, add a line to that
+ * file and a component to the appropriate record, and read the key in that record's binder.
  */
 public record AgentConfig(
         NodeConfig node,
@@ -71,7 +71,7 @@ public record AgentConfig(
                 });
     }
 
-    /** This node as it registers itself; indexes 0. */
+    /** Returns this node as the agent registers it in the catalog, with indexes of 0. */
     public Node catalogNode(String id) {
         SortedMap<String, String> meta = new TreeMap<>(node.meta);
         meta.put("consul-network-segment", "");
@@ -89,7 +89,8 @@ public record AgentConfig(
     }
 
     /**
-     * The data directory is null only with {@code devMode}, the ID empty unless it is configured.
+     * The identity and role of the node. {@code dataDir} is null only in dev mode, and {@code id}
+     * is empty unless it is configured.
      */
     public record NodeConfig(
             boolean devMode,
@@ -101,7 +102,10 @@ public record AgentConfig(
             SortedMap<String, String> meta,
             @Nullable Locality locality) {}
 
-    /** {@code advertise} is what others are told, {@code tagged} all of it by name. */
+    /**
+     * The bind addresses, the address that is advertised to other agents, and the tagged addresses
+     * by name.
+     */
     public record Addresses(
             String bind, String serfLan, String advertise, SortedMap<String, String> tagged) {}
 
@@ -124,10 +128,10 @@ public record AgentConfig(
             boolean leaveOnTerminate,
             boolean skipLeaveOnInterrupt) {}
 
-    /** {@code level} is TRACE, DEBUG, INFO, WARN or ERR. */
+    /** The log settings. {@code level} is TRACE, DEBUG, INFO, WARN or ERR. */
     public record Log(String level, boolean json, @Nullable LogFile file) {}
 
-    /** What checks may do, and what becomes of their output. */
+    /** The restrictions on health checks and the handling of their output. */
     public record Checks(
             boolean enableScripts,
             boolean enableLocalScripts,
@@ -137,18 +141,21 @@ public record AgentConfig(
             boolean discardOutput,
             TlsFiles tls) {}
 
-    /** How reads are answered; times are those that a blocking query waits. */
+    /**
+     * The settings for reads. {@code defaultTime} and {@code maxTime} are the default and maximum
+     * wait of a blocking query.
+     */
     public record Queries(
             boolean useCache, Duration defaultTime, Duration maxTime, Duration discoveryMaxStale) {}
 
-    /** {@code log_file}; a directory ends with a slash. */
+    /** The settings of {@code log_file}. A path that ends with a slash names a directory. */
     public record LogFile(
             String path, long rotateBytes, Duration rotateDuration, int rotateMaxFiles) {}
 
-    /** {@code downPolicy} is extend-cache, async-cache, allow or deny. */
+    /** The ACL settings. {@code downPolicy} is extend-cache, async-cache, allow or deny. */
     public record Acl(AclConfig server, String downPolicy, Map<AgentTokenType, String> tokens) {}
 
-    /** {@code unix_sockets}: whose they are; empty for what the system does. */
+    /** The owner and mode of Unix sockets. An empty value keeps the system's default. */
     public record UnixSockets(String user, String group, String mode) {
         public Set<PosixFilePermission> permissions() {
             int bits = Integer.parseInt(mode, 8);
@@ -158,10 +165,12 @@ public record AgentConfig(
         }
     }
 
-    /** Listening ports; -1 is off. */
+    /** The listening ports. A port of -1 is disabled. */
     public record Ports(int dns, int http, int https, int serfLan, int serfWan, int server) {}
 
-    /** Sockets of the file system are addresses such as {@code unix://PATH}. */
+    /**
+     * The settings of the HTTP API. The address of a Unix socket has the form {@code unix://PATH}.
+     */
     public record HttpConfig(
             List<String> addresses,
             UnixSockets unixSockets,
@@ -183,8 +192,8 @@ public record AgentConfig(
     public record Ui(boolean enabled, boolean readOnly, String dashboard, String docsUrl) {}
 
     /**
-     * {@code dns_config} and its neighbours. Domains have no last dot; {@code serviceTtl} has
-     * services by name, by {@code prefix*}, or all as {@code *}. Source: Consul 1.9.8.
+     * The DNS settings, as in Consul 1.9.8. Domains have no trailing dot. A key of {@code
+     * serviceTtl} is a service name, {@code prefix*} or {@code *}.
      */
     public record Dns(
             List<String> addresses,
@@ -205,15 +214,19 @@ public record AgentConfig(
             int addressLimit,
             Soa soa) {}
 
-    /** Other datacenters; {@code primary} is empty where the tokens are the own ones. */
+    /**
+     * The settings for federation with other datacenters. {@code primary} is empty if this
+     * datacenter does not replicate ACLs.
+     */
     public record Wan(
             List<String> servers, Duration interval, boolean translateAddrs, String primary) {}
 
-    /** {@code dns_config.soa}, in seconds. */
+    /** The values of {@code dns_config.soa}, in seconds. */
     public record Soa(int refresh, int retry, int expire, int minTtl) {}
 
     /**
-     * Without a retention there is no format of Prometheus; gauges have the host in their names.
+     * The telemetry settings. The Prometheus format is disabled if {@code prometheusRetention} is
+     * zero. A non-empty {@code host} becomes part of the names of gauges.
      */
     public record Telemetry(
             Duration prometheusRetention,
@@ -222,7 +235,7 @@ public record AgentConfig(
             boolean oldNames,
             MetricsTargets targets) {}
 
-    /** Where metrics are sent; null for nowhere. */
+    /** The destinations of metrics. A null destination is disabled. */
     public record MetricsTargets(
             @Nullable HostPort statsd,
             @Nullable HostPort statsite,
@@ -235,7 +248,10 @@ public record AgentConfig(
         }
     }
 
-    /** There are no addresses when HTTPS is off, and no cipher suites for the default. */
+    /**
+     * The HTTPS settings. {@code addresses} is empty if HTTPS is disabled, and an empty {@code
+     * cipherSuites} selects the defaults.
+     */
     public record Https(
             List<String> addresses,
             TlsFiles files,
@@ -244,7 +260,7 @@ public record AgentConfig(
             List<String> cipherSuites,
             Duration handshakeTimeout) {}
 
-    /** {@code limits}; sizes in bytes. */
+    /** The values of the {@code limits} section. Sizes are in bytes. */
     public record Limits(
             int httpMaxConnsPerClient, int kvMaxValueSize, int txnMaxReqLen, int jsonMaxBodySize) {
         public RequestLimits requests() {

@@ -10,7 +10,7 @@ import java.util.Map;
 import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 
-/** The flags of {@code registry agent} that set keys. */
+/** The flags of {@code registry agent} that set configuration keys. */
 public final class AgentFlags {
     private static final Map<String, Setting> FLAGS = flags(SettingsTable.CONFIG);
 
@@ -28,7 +28,7 @@ public final class AgentFlags {
         return flags;
     }
 
-    /** A line for each option: {@code -name=<value> meaning}. */
+    /** Returns one line per flag, in the form {@code -name=<value> description}. */
     public static String options() {
         var text = new StringBuilder();
         FLAGS.forEach((flag, setting) ->
@@ -56,7 +56,10 @@ public final class AgentFlags {
         };
     }
 
-    /** What the command line sets, under the keys of files; flags that set no key are left out. */
+    /**
+     * Converts the given flags to a tree with the keys of configuration files. Flags without a key
+     * are skipped.
+     */
     public static ObjectNode settings(Map<String, List<String>> given) {
         ObjectNode tree = JsonNodeFactory.instance.objectNode();
         given.forEach((flag, values) -> {

@@ -28,7 +28,10 @@ import registry.rpc.encryption.Keyring;
 import registry.server.catalog.MetadataValidator;
 import registry.server.config.ServerConfig;
 
-/** Binds the merged tree to the record: defaults, and the rules that concern several keys. */
+/**
+ * Converts the merged settings to an {@link AgentConfig}, and validates the rules that involve
+ * several keys.
+ */
 record ConfigBinder(
         Settings settings, boolean devMode, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final Pattern DATACENTER = Pattern.compile("[a-z0-9_-]+");
@@ -80,7 +83,8 @@ record ConfigBinder(
         for (String address : addresses) {
             if (IpAddresses.isIp(address) && !InetAddress.ofLiteral(address).isLoopbackAddress()) {
                 warnings.accept(
-                        "HTTPS wants certificates of clients, but HTTP on %s lets everybody in: set ports.http to -1, or addresses.http to 127.0.0.1"
+                        ("HTTPS requires client certificates, but plain HTTP on %s accepts any "
+                                        + "client: set ports.http to -1, or addresses.http to 127.0.0.1")
                                 .formatted(address));
             }
         }
@@ -167,7 +171,9 @@ record ConfigBinder(
         var servers = new ArrayList<>(addresses.join("start_join_wan"));
         servers.addAll(addresses.join("retry_join_wan"));
         if (!server && !servers.isEmpty()) {
-            warnings.accept("retry_join_wan has no effect here: servers ask other datacenters");
+            warnings.accept(
+                    "retry_join_wan has no effect on a client agent: only servers connect "
+                            + "to other datacenters");
             servers.clear();
         }
         return new AgentConfig.Wan(
@@ -177,7 +183,9 @@ record ConfigBinder(
                 primary(datacenter, server && acl.server().enabled(), !servers.isEmpty()));
     }
 
-    /** The datacenter to copy tokens from; empty for none. */
+    /**
+     * Returns the datacenter from which ACLs are replicated, or an empty string if there is none.
+     */
     private String primary(String datacenter, boolean decides, boolean asksOthers) {
         String primary = settings.text("primary_datacenter").toLowerCase(Locale.ROOT);
         if (primary.equals(datacenter) || !decides) {
@@ -185,7 +193,8 @@ record ConfigBinder(
         }
         if (!primary.isEmpty() && !asksOthers) {
             warnings.accept(
-                    "primary_datacenter: \"%s\" has no effect without retry_join_wan: this datacenter has its own tokens"
+                    ("primary_datacenter: \"%s\" has no effect without retry_join_wan: this "
+                                    + "datacenter will not replicate ACLs")
                             .formatted(primary));
             return "";
         }
@@ -251,7 +260,8 @@ record ConfigBinder(
                 "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
         if (expect > 1 && expect % 2 == 0) {
             warnings.accept(
-                    "bootstrap_expect is set to %d: an even number of servers tolerates no more failures than one less"
+                    ("bootstrap_expect is set to %d: an even number of servers tolerates no "
+                                    + "more failures than one server fewer")
                             .formatted(expect));
         }
         return bootstrap || (devMode && server) ? 1 : expect;
@@ -279,7 +289,8 @@ record ConfigBinder(
                         ports.port("server"));
         throwIf(
                 bound.serfLan() < 0 || (server && bound.server() < 0),
-                "ports.serf_lan and ports.server cannot be off: other agents need them");
+                "ports.serf_lan and ports.server cannot be disabled, because other "
+                        + "agents connect to them");
         if (!settings.has("addresses")) {
             refuseEqual("ports.dns", bound.dns(), "ports.http", bound.http());
             refuseEqual("ports.http", bound.http(), "ports.https", bound.https());
@@ -355,7 +366,8 @@ record ConfigBinder(
                         agent.text("command"));
         boolean saves = config.path() != null || !config.command().isEmpty();
         if (saves && !server) {
-            warnings.accept("snapshot_agent has no effect here: only servers save snapshots");
+            warnings.accept(
+                    "snapshot_agent has no effect on a client agent: only servers save snapshots");
         }
         return saves && server ? config : null;
     }
@@ -416,7 +428,10 @@ record ConfigBinder(
                                 : telemetry.texts("dogstatsd_tags")));
     }
 
-    /** {@code old} is the key of Consul 0.x, outside of {@code telemetry}. */
+    /**
+     * Returns a metrics destination, or null if it is not set. {@code legacyKey} is the top-level
+     * key of Consul 0.x.
+     */
     private @Nullable HostPort target(Settings telemetry, String key, String old) {
         String text = telemetry.text(key).isEmpty() ? settings.text(old) : telemetry.text(key);
         try {
@@ -431,7 +446,8 @@ record ConfigBinder(
         Settings limits = settings.section("limits");
         throwIf(
                 limits.section("request_limits").text("mode").equals("enforcing"),
-                "limits.request_limits.mode: the rate of requests is not limited; remove \"enforcing\" to start without");
+                "limits.request_limits.mode: request rate limiting is not supported; "
+                        + "remove \"enforcing\" to start without it");
         return new AgentConfig.Limits(
                 limits.whole("http_max_conns_per_client"),
                 limits.whole("kv_max_value_size"),

@@ -2,7 +2,9 @@ package registry.agent.config;
 
 import org.jspecify.annotations.Nullable;
 
-/** A source that can't be used; the message names file, path and value, and what was expected. */
+/**
+ * An invalid configuration. The message names the file, the key, the value and what was expected.
+ */
 public final class ConfigException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -22,8 +22,10 @@ import registry.agent.config.SourceReader.Source;
 import registry.agent.config.SourceValidator.Finding;
 
 /**
- * Reads all sources, checks each by itself, merges them as trees and binds the result. It keeps
- * nothing: a reload is another call with the same sources. Source: Consul 1.9.8.
+ * Loads the agent's configuration with the precedence rules of Consul 1.9.8. Each source is read
+ * and validated separately, the sources are merged as JSON trees, and the result is bound to an
+ * {@link AgentConfig}. No state is kept between calls, so a reload simply loads the same sources
+ * again.
  */
 public final class ConfigLoader {
     private static final List<String> DEFINITIONS =
@@ -43,10 +45,13 @@ public final class ConfigLoader {
     private final Map<String, Sourced<CheckDefinition>> checks = new LinkedHashMap<>();
     private final List<WatchDefinition> watches = new ArrayList<>();
 
-    /** Collects faults instead of throwing the first one; null unless a report is made. */
+    /** The report that collects all errors, or null if the first error is thrown. */
     private @Nullable Report report;
 
-    /** What an agent makes of files, for people who come from Consul; each line names its file. */
+    /**
+     * How the agent would treat each setting in a set of Consul configuration files. Each entry
+     * names its file.
+     */
     public record Report(List<String> refused, List<String> warnings, List<String> honoured) {}
 
     private record Sourced<T>(T definition, String source) {}
@@ -56,7 +61,11 @@ public final class ConfigLoader {
         this.hostDefaults = hostDefaults;
     }
 
-    /** Throws for the first thing that is wrong, with Consul's text where it has one. */
+    /**
+     * Loads the configuration.
+     *
+     * @throws ConfigException for the first error, with Consul's message where Consul has one
+     */
     public static LoadedConfig load(ConfigSources sources) {
         return load(sources, HostDefaults.local());
     }
@@ -65,19 +74,22 @@ public final class ConfigLoader {
         return new ConfigLoader(sources, hostDefaults).load();
     }
 
-    /** The services that files define; all else in the files is checked and left. */
+    /**
+     * Returns the services that the files define. All other content is validated and then
+     * discarded.
+     */
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
         return loader.services.values().stream().map(Sourced::definition).toList();
     }
 
-    /** What an agent would make of files, with all that is wrong at once. */
+    /** Returns a report on the given files that lists all errors instead of throwing the first. */
     public static Report report(List<String> paths, String format) {
         var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
         var report = new Report(new ArrayList<>(), loader.warnings, new ArrayList<>());
         loader.report = report;
-        // Usually a flag of Consul's unit.
+        // Consul's systemd unit usually passes the data directory as a flag.
         loader.merged.put("data_dir", ".");
         try {
             report.refused().addAll(loader.load().errors());
@@ -135,7 +147,7 @@ public final class ConfigLoader {
     }
 
     private void readAll() {
-        // Lists of flags come before those of files, single values after them.
+        // List flags come before the lists from files, and scalar flags override the files.
         ObjectNode lists = sources.flags().deepCopy();
         lists.removeIf(value -> !value.isArray());
         ObjectNode values = sources.flags().deepCopy();
@@ -204,7 +216,7 @@ public final class ConfigLoader {
         if (finding.asks() && setting.effect() == Effect.REJECTED) {
             fault(
                     new ConfigException(
-                            "failed to parse %s: %s: %s; remove it to start without"
+                            "failed to parse %s: %s: %s; remove the setting to start without it"
                                     .formatted(
                                             finding.source(), finding.path(), setting.reason())));
         } else if (report != null && setting.effect() != Effect.IGNORED) {
@@ -212,14 +224,14 @@ public final class ConfigLoader {
         }
     }
 
-    /** The later of two definitions of one ID counts, as with Consul. */
+    /** Adds a definition. If two definitions have the same ID, the later one wins, as in Consul. */
     private <T> void add(
             Map<String, Sourced<T>> all, String noun, String id, T definition, String source) {
         @Nullable Sourced<T> before =
                 all.put(id.toLowerCase(Locale.ROOT), new Sourced<>(definition, source));
         if (before != null && !before.definition().equals(definition)) {
             warnings.add(
-                    "%s \"%s\" is defined in %s and in %s, the latter counts"
+                    "%s \"%s\" is defined in both %s and %s; the latter definition is used"
                             .formatted(noun, id, before.source(), source));
         }
     }

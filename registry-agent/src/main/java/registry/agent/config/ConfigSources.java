@@ -5,9 +5,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 
 /**
- * Where an agent's configuration comes from, lowest first: defaults, those of {@code -dev}, files
- * and directories in the order given, flags, fragments of HCL. An empty format lets the suffixes
- * decide.
+ * The sources of an agent's configuration. In increasing order of precedence, these are the
+ * defaults, the defaults of {@code -dev}, the files and directories in the given order, the flags,
+ * and the HCL fragments. If {@code format} is empty, each file's extension determines its format.
  */
 public record ConfigSources(
         boolean devMode,

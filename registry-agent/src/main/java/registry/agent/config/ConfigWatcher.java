@@ -13,9 +13,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code auto_reload_config}: looks at the files of a configuration every second and says when they
- * have changed and nobody writes them any more. It sees what notifications of the kernel miss:
- * files behind links, as Kubernetes mounts them, and network file systems.
+ * Implements {@code auto_reload_config}. It polls the configuration files once per second, and
+ * reports a change when the files have been stable for one interval (debounce). Polling also
+ * detects changes that inotify misses: files behind symbolic links, as Kubernetes mounts them, and
+ * files on network file systems.
  */
 public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
@@ -25,7 +26,10 @@ public final class ConfigWatcher implements AutoCloseable {
     private final TreeMap<String, String> first;
     private volatile @Nullable Thread thread;
 
-    /** Changes from now on count, even those before {@link #start}. */
+    /**
+     * Creates a watcher that reports all changes from now on, including those before {@link
+     * #start}.
+     */
     public ConfigWatcher(List<String> paths) {
         this(paths, INTERVAL);
     }
@@ -37,7 +41,7 @@ public final class ConfigWatcher implements AutoCloseable {
     }
 
     public void start(Runnable changed) {
-        // A platform thread, because it blocks on the disk (see DiskIo).
+        // Use a platform thread, because the polling blocks on the disk (see DiskIo).
         thread = Thread.ofPlatform().daemon().name("config-watcher").start(() -> run(changed));
     }
 
@@ -55,11 +59,11 @@ public final class ConfigWatcher implements AutoCloseable {
                 last = now;
             }
         } catch (InterruptedException e) {
-            // Closed.
+            // The watcher was closed.
         }
     }
 
-    /** What tells one version of each file from another. */
+    /** Returns the modification time, size and inode of each file, by path. */
     private TreeMap<String, String> state() {
         var state = new TreeMap<String, String>();
         for (String text : paths) {

@@ -17,9 +17,12 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.common.os.DurableFiles;
 
-/** Makes definitions of one source's checked tree; what the command line says has no file. */
+/**
+ * Converts the validated tree of one source to service, check and watch definitions. {@code file}
+ * is null for the command line.
+ */
 record DefinitionBinder(String source, @Nullable Path file, Consumer<String> warnings) {
-    /** Types of Consul's service mesh. */
+    /** The watch types of Consul's service mesh. */
     private static final Set<String> MESH_WATCHES =
             Set.of("agent_service", "connect_roots", "connect_leaf", "connect_proxy_config");
 
@@ -65,7 +68,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                             parameters.path("type").asText(""), (ObjectNode) parameters.deepCopy());
             if (MESH_WATCHES.contains(watch.type())) {
                 warnings.accept(
-                        "%s: %s has no effect: watches of the type %s belong to a service mesh"
+                        "%s: %s has no effect: watches of type %s require a service mesh"
                                 .formatted(source, path, watch.type()));
                 continue;
             }
@@ -80,7 +83,10 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         return watches;
     }
 
-    /** The check with its program in {@code args}: Consul 0.3 had {@code script}, for a shell. */
+    /**
+     * Returns the check with its command in {@code args}. Consul 0.3 used {@code script}, which a
+     * shell runs.
+     */
     private ObjectNode program(String path, Settings check) {
         String script = check.text("script");
         if (!script.isEmpty()) {
@@ -91,7 +97,8 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         }
         if (!check.texts("args").isEmpty() && mayBeWrittenByAnybody()) {
             warnings.accept(
-                    "%s: any user of this host may write this file and so run programs as the agent: chmod o-w %s"
+                    ("%s: the file is world-writable, so any local user can run commands as "
+                                    + "the agent; to fix this: chmod o-w %s")
                             .formatted(source, source));
         }
         return check.tree().without("script");
@@ -104,7 +111,8 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                             .contains(PosixFilePermission.OTHERS_WRITE);
         } catch (IOException e) {
             throw new ConfigException(
-                    "%s: its mode can't be read: %s".formatted(source, DurableFiles.explain(e)));
+                    "%s: failed to read the file's permissions: %s"
+                            .formatted(source, DurableFiles.explain(e)));
         }
     }
 

@@ -14,12 +14,13 @@ import registry.server.catalog.MetadataValidator;
 import registry.server.rpc.FieldLimits;
 
 /**
- * What makes a service or a check wrong by itself, in the order and with the texts of Consul's API.
- * The same rules hold for files, flags and requests. A fault is the text of the answer; none is
- * empty. The limits of length and number are our own.
+ * Validates service and check definitions from files, flags and API requests. The order of the
+ * rules and the messages are those of Consul's API; the limits on length and number are additions.
+ * Each method returns the message of the first violated rule, or an empty result if the definition
+ * is valid.
  */
 public final class DefinitionValidator {
-    /** Of one service. */
+    /** The maximum number of checks of one service. */
     public static final int MAX_CHECKS = 128;
 
     public static final String TOO_MANY_CHECKS = "A service is limited to 128 checks";
@@ -44,7 +45,7 @@ public final class DefinitionValidator {
         return Stream.of(rules).filter(Rule::isBroken).map(Rule::text).findFirst();
     }
 
-    /** All that an API registration of {@code service} is answered 400 for, its checks included. */
+    /** Validates a service and its checks. The API reports these errors with status 400. */
     public static Optional<String> serviceFault(ServiceDefinition service) {
         int longest = Math.max(service.name().length(), service.id().length());
         return firstBroken(
@@ -74,7 +75,10 @@ public final class DefinitionValidator {
                                         "Status for checks must 'passing', 'warning', 'critical'")));
     }
 
-    /** What a check registered by itself is answered 400 for. */
+    /**
+     * Validates a check that is registered without a service. The API reports these errors with
+     * status 400.
+     */
     public static Optional<String> registeredCheckFault(CheckDefinition check) {
         return firstBroken(
                         rule(check.name().isEmpty(), "Missing check name"),
@@ -82,7 +86,10 @@ public final class DefinitionValidator {
                 .or(() -> checkFault(check));
     }
 
-    /** Whether kind and times of a check agree and its names are short enough. */
+    /**
+     * Validates that the type of a check matches its interval and TTL, and that its name and ID are
+     * not too long.
+     */
     private static Optional<String> checkFault(CheckDefinition check) {
         boolean probed =
                 CheckKind.ALL.stream()
@@ -110,7 +117,7 @@ public final class DefinitionValidator {
                 .map(text -> "Invalid check: " + text);
     }
 
-    /** Weights of an instance; absent weights are 1 and 1, of given ones an absent member is 0. */
+    /** Validates the weights of an instance. */
     public static Optional<String> weightsFault(Weights weights) {
         return firstBroken(
                 rule(weights.passing() < 1, "Passing must be greater than 0"),
@@ -120,7 +127,10 @@ public final class DefinitionValidator {
                         "DNS Weight must be between 0 and 65535"));
     }
 
-    /** The addresses whose names promise a family; Consul answers 500 for these, not 400. */
+    /**
+     * Validates that the tagged addresses for an IP version have that version. Consul reports this
+     * error with status 500 instead of 400.
+     */
     public static Optional<String> taggedAddressFault(SortedMap<String, ServiceAddress> addresses) {
         return addresses.entrySet().stream()
                 .filter(each ->
@@ -137,12 +147,12 @@ public final class DefinitionValidator {
                 .findFirst();
     }
 
-    /** passing, warning, critical, or empty for the default. */
+    /** Returns whether the status is passing, warning, critical, or empty for the default. */
     public static boolean isInitialStatus(String status) {
         return status.isEmpty() || STATUSES.contains(status);
     }
 
-    /** False for names that DNS can't ask for: they are accepted, with a warning in the log. */
+    /** Returns whether the name is a valid DNS label. Other names are accepted with a warning. */
     public static boolean isDnsName(String name) {
         return DNS_LABEL.matcher(name).matches();
     }

@@ -20,7 +20,7 @@ import registry.api.json.GoDuration;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 
-/** Binds what concerns DNS: {@code dns_config}, the domains, the recursors. */
+/** Binds the DNS settings: {@code dns_config}, the domains and the recursors. */
 record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
     private static final Pattern DOMAIN =
             Pattern.compile("[a-z0-9_-]{1,63}(\\.[a-z0-9_-]{1,63}){0,7}");
@@ -68,7 +68,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
         String domain = text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
         throwIf(
                 !domain.isEmpty() && !DOMAIN.matcher(domain).matches(),
-                "%s: \"%s\" is not a domain",
+                "%s: \"%s\" is not a valid domain name",
                 key,
                 text);
         return domain;
@@ -99,10 +99,10 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
                 return new InetSocketAddress(InetAddress.ofLiteral(at.host()), at.port());
             }
         } catch (IOException e) {
-            // As a name in the place of the address.
+            // Fall through to the error for an invalid address.
         }
         throw new ConfigException(
-                "recursors: \"%s\" is not an IP address, alone or with a port".formatted(text));
+                "recursors: \"%s\" is not an IP address with an optional port".formatted(text));
     }
 
     private SortedMap<String, Duration> serviceTtl() {
@@ -114,7 +114,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
                 duration = GoDuration.parse(entry.getValue());
             } catch (IllegalArgumentException e) {
                 throw new ConfigException(
-                        "%s: \"%s\" is no duration such as \"10s\""
+                        "%s: invalid duration \"%s\", expected a value such as \"10s\""
                                 .formatted(key, entry.getValue()));
             }
             all.put(entry.getKey().toLowerCase(Locale.ROOT), ttl(key, duration));

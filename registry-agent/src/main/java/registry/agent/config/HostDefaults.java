@@ -11,12 +11,12 @@ import java.util.List;
 import java.util.Set;
 import registry.common.os.TextFiles;
 
-/** What the defaults take from the host. */
+/** The properties of the host from which default settings are derived. */
 record HostDefaults(String hostName, List<HostAddress> addresses) {
     private static final Path IPV4_ROUTES = Path.of("/proc/net/route");
     private static final Path IPV6_ROUTES = Path.of("/proc/net/ipv6_route");
 
-    /** {@code bits} of the address name its network. */
+    /** An address of a network interface. {@code bits} is its prefix length. */
     record HostAddress(
             String interfaceName,
             InetAddress address,
@@ -42,11 +42,12 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
             String name = String.join("", TextFiles.lines(Path.of("/proc/sys/kernel/hostname")));
             return new HostDefaults(name.strip(), found);
         } catch (SocketException e) {
-            throw new ConfigException("The host's addresses can't be read: " + e.getMessage());
+            throw new ConfigException(
+                    "failed to list the host's network addresses: " + e.getMessage());
         }
     }
 
-    /** Interfaces whose routes lead everywhere. */
+    /** Returns the names of the interfaces that have a default route. */
     private static Set<String> defaultRoutes() {
         var names = new HashSet<String>();
         for (String line : TextFiles.lines(IPV4_ROUTES)) {

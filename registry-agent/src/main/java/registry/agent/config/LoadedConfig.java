@@ -16,7 +16,7 @@ import registry.agent.config.ValueType.Section;
  */
 public record LoadedConfig(
         AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
-    /** Keys that {@code next} sets otherwise and that a reload does not apply. */
+    /** Returns the keys that differ in {@code next} and take effect only after a restart. */
     public List<String> changesForRestart(LoadedConfig next) {
         var changed = new ArrayList<String>();
         addChanges(SettingsTable.CONFIG, settings, next.settings, changed);

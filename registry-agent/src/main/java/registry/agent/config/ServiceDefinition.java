@@ -11,8 +11,8 @@ import registry.api.ServiceAddress;
 import registry.api.Weights;
 
 /**
- * A service instance as a file, a flag or the API defines it, valid by itself. {@code id} is never
- * empty: it defaults to the name. Settings of a service mesh are only kept.
+ * A service instance as a file, a flag or an API request defines it. {@code id} defaults to the
+ * name. The service mesh settings are stored but have no effect.
  */
 public record ServiceDefinition(
         String id,
@@ -36,7 +36,7 @@ public record ServiceDefinition(
         weights = weights == null ? Weights.DEFAULT : weights;
     }
 
-    /** The same with what a request says in a way of its own. */
+    /** Returns a copy with the given token, checks and weights. */
     public ServiceDefinition with(
             String givenToken, List<CheckDefinition> givenChecks, Weights givenWeights) {
         return new ServiceDefinition(

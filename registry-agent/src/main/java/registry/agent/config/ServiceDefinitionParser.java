@@ -6,7 +6,10 @@ import registry.agent.check.CheckDefinition;
 import registry.api.Weights;
 import registry.api.compat.RequestBodyDecoder;
 
-/** Reads the definition of a service, as requests and Consul's own files have it. */
+/**
+ * Parses a service definition in the format of API requests and of the files in Consul's data
+ * directory.
+ */
 public final class ServiceDefinitionParser {
     private static final CheckDefinition NO_CHECK =
             RequestBodyDecoder.read(
@@ -15,15 +18,19 @@ public final class ServiceDefinitionParser {
 
     private ServiceDefinitionParser() {}
 
-    /** An empty {@code Check} is none: programs write it for a structure that was not filled in. */
+    /**
+     * Parses a service. An empty {@code Check} is ignored, because Go clients send one for an unset
+     * struct.
+     */
     public static ServiceDefinition service(RequestBodyDecoder body) {
         body.limit("Tags", DefinitionValidator.MAX_TAGS, DefinitionValidator.TOO_MANY_TAGS);
         body.limit("Checks", DefinitionValidator.MAX_CHECKS, DefinitionValidator.TOO_MANY_CHECKS);
         CheckDefinition check = body.optional("Check", CheckDefinition.class);
-        // Of weights that are given, an absent member is 0.
+        // If weights are given, a missing weight is 0 rather than the default.
         Weights weights = body.optional("Weights", Weights.class);
         ServiceDefinition service = body.record(ServiceDefinition.class);
-        // Clients older than Consul 1.7 send these, or a service as /v1/agent/services shows it.
+        // Clients older than Consul 1.7 send these fields, as do clients that send back the output
+        // of /v1/agent/services.
         body.ignore("ServiceWeights", "Service", "Datacenter");
         var checks = new ArrayList<>(service.checks());
         if (check != null && !check.equals(NO_CHECK)) {

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Locale;
 import registry.api.json.GoDuration;
 
-/** One line of {@code settings.txt}, which explains the columns. */
+/** One line of {@code settings.txt}. That file describes the columns. */
 record Setting(
         String path,
         String name,
@@ -26,7 +26,7 @@ record Setting(
         REJECTED
     }
 
-    /** Why the key is ignored or refused, as the end of a sentence. */
+    /** Returns why the key is ignored or rejected, in a form that can end a sentence. */
     String reason() {
         boolean isWord = meaning.length() > 1 && !Character.isUpperCase(meaning.charAt(1));
         return isWord
@@ -34,7 +34,10 @@ record Setting(
                 : meaning;
     }
 
-    /** The value itself, or the default for zero and less where these stand for it. */
+    /**
+     * Returns the value after checking its range. For a positive setting, zero and negative values
+     * select the default.
+     */
     long inRange(long value) {
         if (positive && value <= 0) {
             return Long.parseLong(absent);
@@ -52,7 +55,10 @@ record Setting(
         return value;
     }
 
-    /** Likewise for durations, whose ranges are open above. */
+    /**
+     * Returns the duration after checking its minimum. For a positive setting, zero and negative
+     * values select the default.
+     */
     Duration inRange(Duration value) {
         if (positive && !value.isPositive()) {
             return GoDuration.parse(absent);

@@ -24,10 +24,14 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
 /**
- * A checked tree, read by key: types are right already, what is absent has the default of its key.
+ * Typed access to a validated configuration tree. A missing key has its default value from {@code
+ * settings.txt}.
  */
 record Settings(ObjectNode tree, Section section) {
-    /** Puts {@code upper} over {@code lower}: scalars replace, lists grow, objects are merged. */
+    /**
+     * Merges {@code upper} into {@code lower}. Scalars are replaced, lists are appended, and
+     * objects are merged recursively.
+     */
     static void merge(ObjectNode lower, ObjectNode upper) {
         for (Map.Entry<String, JsonNode> member : upper.properties()) {
             JsonNode below = lower.get(member.getKey());
@@ -43,7 +47,7 @@ record Settings(ObjectNode tree, Section section) {
         }
     }
 
-    /** Keys may be written as in files or as in Consul's API. */
+    /** Returns whether a key is set. The key may be spelled as in files or as in Consul's API. */
     boolean has(String key) {
         return tree.has(setting(key).name());
     }
@@ -60,7 +64,7 @@ record Settings(ObjectNode tree, Section section) {
         return tree.path(setting.name());
     }
 
-    /** The object under {@code key}, empty when there is none. */
+    /** Returns the section under {@code key}, which is empty if it is missing. */
     Settings section(String key) {
         var type = (Section) setting(key).type();
         return value(setting(key)) instanceof ObjectNode object
@@ -87,7 +91,7 @@ record Settings(ObjectNode tree, Section section) {
         try {
             return Path.of(text);
         } catch (InvalidPathException e) {
-            throw new ConfigException("%s: not a path: %s".formatted(name, e.getReason()));
+            throw new ConfigException("%s: invalid path: %s".formatted(name, e.getReason()));
         }
     }
 
@@ -110,7 +114,7 @@ record Settings(ObjectNode tree, Section section) {
                 value.isMissingNode() ? Long.parseLong(setting.absent()) : value.longValue());
     }
 
-    /** -1 when it is off. */
+    /** Returns a port, or -1 if it is disabled. */
     int port(String key) {
         Setting setting = setting(key);
         int port = value(setting).asInt(Integer.parseInt(setting.absent()));
@@ -134,12 +138,15 @@ record Settings(ObjectNode tree, Section section) {
         return map;
     }
 
-    /** The section as a record whose components have the names of keys. */
+    /** Converts the section to a record whose components are named after the keys. */
     <T> T as(Class<T> type) {
         return Json.mapper().convertValue(json(), type);
     }
 
-    /** As the API has it: what has an effect, with defaults, and with each value in its range. */
+    /**
+     * Returns the section with the API's field names. Defaults are applied, ranges are checked, and
+     * ignored keys are omitted.
+     */
     private ObjectNode json() {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
         for (Setting setting : SettingsTable.settings(section)) {
@@ -176,7 +183,8 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * The object under {@code singular} and those listed under {@code plural}, each with its path.
+     * Returns the object under {@code singular} and the objects in the list under {@code plural},
+     * by their paths.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {
         var all = new LinkedHashMap<String, Settings>();

@@ -9,13 +9,16 @@ import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
 import registry.api.json.Json;
 
-/** The JSON Schema of the settings, for editors. It is written when the program is packaged. */
+/**
+ * Generates the JSON Schema of the configuration for editors. The build runs this class when it
+ * assembles the distribution.
+ */
 final class SettingsSchema {
     private static final String TEXT = "{\"type\":\"string\"}";
     private static final String LIST = "{\"type\":\"array\",\"items\":%s}";
     private static final String MAP = "{\"type\":\"object\",\"additionalProperties\":%s}";
 
-    /** Services and checks stand in several places and are written once. */
+    /** The schemas of services and checks, which are referenced from several places. */
     private final ObjectNode definitions = JsonNodeFactory.instance.objectNode();
 
     public static void main(String[] unused) {

@@ -14,15 +14,15 @@ import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
 import registry.common.os.TextFiles;
 
-/** Reads {@code settings.txt}, which says what its lines mean. */
+/** Parses {@code settings.txt}, whose header describes the format. */
 final class SettingsTable {
     private static final String RESOURCE = "settings.txt";
     private static final String FREE_NAMES = ".*";
 
-    /** All keys that a file may have. */
+    /** All keys that a configuration file may contain. */
     static final Section CONFIG = new SettingsTable().section("");
 
-    /** Lines by the section that they stand in, without spaces around their columns. */
+    /** The trimmed columns of each line, by section. */
     private final Map<String, List<String[]>> lines = new LinkedHashMap<>();
 
     private SettingsTable() {
@@ -38,14 +38,14 @@ final class SettingsTable {
         }
     }
 
-    /** Each key of a section once, in the order of the file. */
+    /** Returns the settings of a section in file order, without their aliases. */
     static Collection<Setting> settings(Section section) {
         var byName = new LinkedHashMap<String, Setting>();
         section.keys().values().forEach(setting -> byName.put(setting.name(), setting));
         return byName.values();
     }
 
-    /** A spelling as sections look it up. */
+    /** Normalizes a key for lookup in a section. */
     static String spelling(String key) {
         return key.toLowerCase(Locale.ROOT).replace("_", "");
     }

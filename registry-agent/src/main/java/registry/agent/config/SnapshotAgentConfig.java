@@ -4,6 +4,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** {@code snapshot_agent}; the path is null when a command takes the snapshots away. */
+/**
+ * The settings of {@code snapshot_agent}. {@code path} is null if only {@code command} is
+ * configured.
+ */
 public record SnapshotAgentConfig(
         Duration interval, int retain, @Nullable Path path, String command) {}

@@ -22,7 +22,7 @@ import registry.api.json.Json;
 import registry.common.hcl.HclParser;
 import registry.common.os.DurableFiles;
 
-/** Finds the files of a configuration and reads their JSON or HCL. */
+/** Finds configuration files and parses their JSON or HCL. */
 final class SourceReader {
     private static final ObjectReader READER =
             Json.mapper().reader().with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
@@ -30,7 +30,7 @@ final class SourceReader {
     private final String format;
     private final Consumer<String> warnings;
 
-    /** What one source says; the command line has no file. */
+    /** The content of one source. {@code file} is null for the command line. */
     record Source(String name, @Nullable Path file, JsonNode tree) {}
 
     SourceReader(String format, Consumer<String> warnings) {
@@ -42,8 +42,9 @@ final class SourceReader {
     }
 
     /**
-     * The file itself, or the files of the directory in byte order of their names, not those below.
-     * One warning names those that nothing tells to be configurations; they are left out.
+     * Returns the file itself, or the files of a directory in the byte order of their names.
+     * Subdirectories are not searched. Files of an unknown format are skipped with a single
+     * warning.
      */
     List<String> files(String path) {
         Path file = Settings.path("config", path);
@@ -98,7 +99,7 @@ final class SourceReader {
         }
     }
 
-    /** The tree of an HCL text, which may be JSON as well; errors have line and column. */
+    /** Parses HCL, which may also be written as JSON. Errors include the line and column. */
     static JsonNode parseHcl(String name, byte[] text) {
         String decoded = new String(text, StandardCharsets.UTF_8);
         if (decoded.stripLeading().startsWith("{")) {
@@ -119,7 +120,7 @@ final class SourceReader {
                         .formatted(name, name, DurableFiles.reason(cause)));
     }
 
-    /** The tree of a JSON text; an empty text is an empty object. */
+    /** Parses JSON. Empty input is an empty object. */
     static JsonNode parse(String name, byte[] text) {
         try {
             JsonNode tree = READER.readTree(text);
@@ -137,7 +138,7 @@ final class SourceReader {
         String message = String.valueOf(e.getOriginalMessage());
         int details = message.indexOf(" (for ");
         message = details < 0 ? message : message.substring(0, details);
-        // A long word may be a key or a password whose quotes are missing.
+        // Hide long tokens, which may be unquoted keys or passwords.
         message = message.replaceAll("'[^'\\s]{13,}'", "'…'");
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }

@@ -19,19 +19,22 @@ import registry.api.json.GoDuration;
 import registry.common.cli.SpellingSuggestions;
 
 /**
- * Checks one source against the known keys while its name is still at hand, and hands on a tree
- * with the names of {@code settings.txt} and without nulls: what is merged and bound later has the
- * right types.
+ * Validates one source against the known keys before it is merged, so that errors can name the
+ * source. The resulting tree uses the canonical key names of {@code settings.txt}, has no nulls,
+ * and has only values of the correct types.
  */
 final class SourceValidator {
-    /** Keys whose values are shown to nobody. */
+    /** The keys whose values must not appear in error messages. */
     private static final Pattern SECRET = Pattern.compile("encrypt$|token|secret|password|header");
 
     private final String source;
     private final Consumer<Finding> findings;
     private final List<String> unknown = new ArrayList<>();
 
-    /** A key that a source sets; it asks for nothing when its value is the default. */
+    /**
+     * A key that a source sets. {@code isActive} is false if the value is the default or its
+     * section is disabled.
+     */
     record Finding(String source, String path, Setting setting, boolean asks) {}
 
     private SourceValidator(String source, Consumer<Finding> findings) {
@@ -39,7 +42,12 @@ final class SourceValidator {
         this.findings = findings;
     }
 
-    /** Refuses unknown keys all together, in Consul's form, and else the first wrong value. */
+    /**
+     * Returns the validated tree.
+     *
+     * @throws ConfigException for the first invalid value, or else with all unknown keys in
+     *     Consul's format
+     */
     static ObjectNode check(
             String source, JsonNode raw, Section section, Consumer<Finding> findings) {
         var tree = new SourceValidator(source, findings);
@@ -51,7 +59,7 @@ final class SourceValidator {
         return checked;
     }
 
-    /** The form of Consul's error list, down to its empty line. */
+    /** Formats the unknown keys as Consul's error list, including its trailing empty line. */
     private String unknownKeys() {
         return "%d error%s occurred:\n\t* invalid config key %s\n\n"
                 .formatted(
@@ -90,7 +98,10 @@ final class SourceValidator {
         return asks(value) && (value.isContainerNode() || !value.asText().equals(setting.absent()));
     }
 
-    /** Whether a value asks for anything: false, nothing and numbers below 1 do not. */
+    /**
+     * Returns whether a value enables anything. False, empty values and numbers that are not
+     * positive do not.
+     */
     private static boolean asks(JsonNode value) {
         if (value.isContainerNode()) {
             // In Consul, an empty sidecar_service registers a sidecar with default settings.
@@ -118,7 +129,7 @@ final class SourceValidator {
         return source.endsWith("hcl");
     }
 
-    /** A list of one is as good. */
+    /** Unwraps a list with a single element, which is accepted in place of the element. */
     private static JsonNode unwrapped(JsonNode raw) {
         return raw.isArray() && raw.size() == 1 ? raw.get(0) : raw;
     }
@@ -129,18 +140,18 @@ final class SourceValidator {
         }
         boolean several = raw.isArray() && (path.endsWith("service") || path.endsWith("check"));
         if (several && isHcl() && path.indexOf('.') < 0) {
-            // Consul's words for several blocks of one name.
+            // This is Consul's message for repeated blocks.
             throw fault(
                     "",
                     "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
         }
-        String hint = several ? " (several of them go into \"" + path + "s\")" : "";
+        String hint = several ? " (use \"" + path + "s\" for a list)" : "";
         throw fault(path, "%s, expected an object%s".formatted(show(raw), hint));
     }
 
     private ArrayNode sections(String path, JsonNode raw, Section of) {
         ArrayNode checked = JsonNodeFactory.instance.arrayNode();
-        // A single block of HCL is a list of one.
+        // A single HCL block is accepted as a list with one element.
         JsonNode members =
                 raw.isObject() && isHcl()
                         ? JsonNodeFactory.instance.arrayNode().add(raw)
@@ -217,12 +228,12 @@ final class SourceValidator {
         int index = 0;
         for (JsonNode member : container) {
             if (!member.isTextual()) {
-                throw fault(path, "%s, expected only texts in it".formatted(show(path, member)));
+                throw fault(path, "%s, expected a string".formatted(show(path, member)));
             }
             index++;
         }
         if (index > 10_000) {
-            throw fault(path, "%d members, expected at most 10000".formatted(index));
+            throw fault(path, "%d elements, expected at most 10000".formatted(index));
         }
     }
 
@@ -232,10 +243,15 @@ final class SourceValidator {
     }
 
     private static String show(String path, JsonNode value) {
-        return value.isValueNode() && SECRET.matcher(path).find() ? "another type" : show(value);
+        return value.isValueNode() && SECRET.matcher(path).find()
+                ? "a value of another type"
+                : show(value);
     }
 
-    /** The value as written, cut when long, with its type where the text alone would not tell. */
+    /**
+     * Describes a value for an error message: a scalar as it was written, truncated if long, and a
+     * container by its type.
+     */
     private static String show(JsonNode value) {
         return switch (value.getNodeType()) {
             case ARRAY -> "a list";

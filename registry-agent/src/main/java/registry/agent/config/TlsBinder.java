@@ -12,8 +12,8 @@ import registry.common.tls.TlsFiles;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Binds the keys of TLS. A key of {@code tls.internal_rpc} or {@code tls.https} comes before that
- * of {@code tls.defaults}, and this before the one outside of {@code tls}.
+ * Binds the TLS settings. A key in {@code tls.internal_rpc} or {@code tls.https} takes precedence
+ * over {@code tls.defaults}, which takes precedence over the top-level key.
  */
 record TlsBinder(Settings settings) {
     private static final String RPC = "internal_rpc";
@@ -48,7 +48,7 @@ record TlsBinder(Settings settings) {
         return tls;
     }
 
-    /** {@code addresses} is empty when HTTPS is off. */
+    /** Binds the HTTPS settings. {@code addresses} is empty if HTTPS is disabled. */
     Https https(List<String> addresses) {
         var https =
                 new Https(
@@ -65,7 +65,8 @@ record TlsBinder(Settings settings) {
                         || settings.section("tls").section(HTTPS).flag("verify_incoming");
         throwIf(
                 addresses.isEmpty() && asked,
-                "verify_incoming_https set, but HTTPS is off: set ports.https, and ports.http to -1 when all clients use it");
+                "verify_incoming_https is set, but HTTPS is disabled: set ports.https, "
+                        + "and set ports.http to -1 when all clients use HTTPS");
         throwIf(
                 !addresses.isEmpty() && https.verifyIncoming() && https.files().ca() == null,
                 "verify_incoming_https set, and no CA certificate (ca_file) provided!");
@@ -86,7 +87,7 @@ record TlsBinder(Settings settings) {
     private static void requirePair(@Nullable Object certificate, @Nullable Object key) {
         throwIf(
                 (certificate == null) != (key == null),
-                "cert_file and key_file: each needs the other");
+                "cert_file and key_file must be set together");
     }
 
     private @Nullable Path ca(String protocol) {
@@ -94,7 +95,7 @@ record TlsBinder(Settings settings) {
         return file == null ? of(protocol, "ca_path").path("ca_path") : file;
     }
 
-    /** The section in which a key is set. */
+    /** Returns the section with the highest precedence that sets the key. */
     private Settings of(String protocol, String key) {
         Settings tls = settings.section("tls");
         Settings own = tls.section(protocol);

@@ -2,22 +2,23 @@ package registry.agent.config;
 
 import java.util.Map;
 
+/** The type of a configuration value. */
 sealed interface ValueType {
     enum Scalar implements ValueType {
-        TEXT("text"),
+        TEXT("a string"),
         BOOL("true or false"),
-        INT("a whole number"),
+        INT("an integer"),
         NUMBER("a number"),
-        DURATION("a duration in quotes as in \"10s\""),
-        /** 0 and less are off. */
-        PORT("a port from 1 to 65535, or -1 for off"),
-        /** Of something that listens elsewhere; 0 is none. */
+        DURATION("a duration string such as \"10s\""),
+        /** A port to listen on. Zero and negative values disable the listener. */
+        PORT("a port from 1 to 65535, or -1 to disable it"),
+        /** The port of a service, or 0 if it has none. */
         SERVICE_PORT("a port from 0 to 65535"),
-        TEXTS("a list of texts"),
-        TEXT_MAP("an object of texts"),
-        /** As headers have it: each name with a list of texts. */
-        TEXTS_MAP("an object of lists of texts"),
-        /** Accepted as it is: another part of the program looks at it, or nothing does. */
+        TEXTS("a list of strings"),
+        TEXT_MAP("an object of strings"),
+        /** A list of strings for each name, as for HTTP headers. */
+        TEXTS_MAP("an object of lists of strings"),
+        /** Any value. It is validated elsewhere or ignored. */
         ANY("anything");
 
         private final String words;
@@ -26,18 +27,18 @@ sealed interface ValueType {
             this.words = words;
         }
 
-        /** How a message says what was expected. */
+        /** Returns the description of the type for error messages. */
         String words() {
             return words;
         }
     }
 
-    /** An object of known keys, by each spelling in lower case and without underscores. */
+    /** An object with a fixed set of keys, by normalized name and alias. */
     record Section(Map<String, Setting> keys) implements ValueType {}
 
-    /** A list of such objects. */
+    /** A list of objects that have the same keys. */
     record Sections(Section of) implements ValueType {}
 
-    /** An object whose names are free and whose values are such objects. */
+    /** An object with arbitrary names whose values are objects with the same keys. */
     record SectionMap(Section of) implements ValueType {}
 }

@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * One entry of {@code watches} in a file: its type and the parameters as written. What is wrong
- * with it is said in the texts of {@code consul watch}.
+ * An entry of {@code watches} in a configuration file, with its parameters as they were written.
+ * The validation messages are those of {@code consul watch}.
  */
 public record WatchDefinition(String type, ObjectNode parameters) {
     private static final Set<String> COMMON =
@@ -35,11 +35,13 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                     "checks", Set.of("service", "state", "filter"),
                     "event", Set.of("name"));
 
-    /** The parameter that a type can't do without. */
+    /** The required parameter of each watch type. */
     private static final Map<String, String> NEEDED =
             Map.of("key", "key", "keyprefix", "prefix", "service", "service");
 
-    /** The first thing wrong with the parameters of a watch; a missing handler is none. */
+    /**
+     * Returns the first error in the parameters, if any. A missing handler is not an error here.
+     */
     public Optional<String> fault() {
         Set<String> known = PARAMETERS.getOrDefault(type, Set.of());
         String needed = NEEDED.get(type);
@@ -79,7 +81,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                         "Requires 'path' to be set to an http or https URL in http_handler_config"));
     }
 
-    /** Whether something is to be run or called. */
+    /** Returns whether the watch has a script or HTTP handler. */
     public boolean hasHandler() {
         return !parameters.path("args").isEmpty()
                 || !parameters.path("handler").asText("").isEmpty()

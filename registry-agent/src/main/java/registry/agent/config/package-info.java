@@ -1,4 +1,4 @@
-/** From files and flags to records. */
+/** Loads and validates the agent's configuration from files and flags. */
 @NullMarked
 package registry.agent.config;
 

@@ -32,6 +32,9 @@ import registry.rpc.acl.Permission;
 final class LocalChecks implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalChecks.class);
 
+    /** Captures the scheme and host of a URL. Its other parts may contain credentials. */
+    private static final String URL_PATTERN = "(https?://)(?:[^/@\\s]*@)?([^/?\\s\"]+)[^\\s\"]*";
+
     /**
      * The limit on evaluation passes over chained aliases, which prevents an endless loop on a
      * cycle.
@@ -116,6 +119,10 @@ final class LocalChecks implements AutoCloseable {
         localTables.notifyWatchers();
         updateAliases();
         return submitted;
+    }
+
+    private static String outputForLog(String output) {
+        return output.strip().replaceAll(URL_PATTERN, "$1$2").replaceAll("[\\s\\p{Cntrl}]+", " ");
     }
 
     private static void addCheckRows(LocalTables.ChangeSet changeSet, LocalStore.Changes changes) {
@@ -270,7 +277,7 @@ final class LocalChecks implements AutoCloseable {
                         "check is now critical: check={} previous={} output=\"{}\"",
                         check.id(),
                         previous,
-                        output.strip().replaceAll("[\\s\\p{Cntrl}]+", " "));
+                        outputForLog(output));
             } else {
                 log.info(
                         "check is now {}: check={} previous={}",

@@ -163,7 +163,7 @@ class ConfigLoaderTest {
                 .containsExactly(2);
         assertThat(sources.warnings())
                 .containsExactly(
-                        "service \"WEB\" is defined in a.json and in b.json, the latter counts");
+                        "service \"WEB\" is defined in both a.json and b.json; the latter definition is used");
         assertThat(sources.path("b.json").warnings()).as("a file read twice").hasSize(1);
     }
 
@@ -392,9 +392,9 @@ class ConfigLoaderTest {
                 "{\"service\": {\"port\": 1}} | failed to parse f.json: service: Missing service name",
                 "{\"service\": {\"name\": \"a\", \"port\": \"80\"}} | failed to parse f.json: service.port: \"80\", expected a port from 0 to 65535",
                 "{\"service\": {\"name\": \"a\", \"port\": 70000}} | failed to parse f.json: service.port: 70000, expected a port from 0 to 65535",
-                "{\"service\": {\"name\": \"a\", \"tags\": \"x\"}} | failed to parse f.json: service.tags: \"x\", expected a list of texts",
-                "{\"service\": {\"name\": \"a\", \"tags\": [1]}} | failed to parse f.json: service.tags: 1, expected only texts in it",
-                "{\"service\": [{}, {}]} | failed to parse f.json: service: a list, expected an object (several of them go into \"services\")",
+                "{\"service\": {\"name\": \"a\", \"tags\": \"x\"}} | failed to parse f.json: service.tags: \"x\", expected a list of strings",
+                "{\"service\": {\"name\": \"a\", \"tags\": [1]}} | failed to parse f.json: service.tags: 1, expected a string",
+                "{\"service\": [{}, {}]} | failed to parse f.json: service: a list, expected an object (use \"services\" for a list)",
                 "{\"services\": {}} | failed to parse f.json: services: an object, expected a list of objects",
                 "{\"service\": {\"name\": \"a\", \"weights\": {\"passing\": 0}}} | failed to parse f.json: service: Invalid Weights: Passing must be greater than 0",
                 "{\"service\": {\"name\": \"a\", \"address\": \"0.0.0.0\"}} | failed to parse f.json: service: Invalid service address",
@@ -402,14 +402,14 @@ class ConfigLoaderTest {
                 "{\"services\": [{\"name\": \"a\", \"check\": {\"http\": \"x\"}}]} | failed to parse f.json: services[0]: Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks",
                 "{\"check\": {\"name\": \"a\"}} | failed to parse f.json: check: Invalid check: TTL must be > 0 for TTL checks",
                 "{\"check\": {\"ttl\": \"1m\"}} | failed to parse f.json: check: Missing check name",
-                "{\"check\": {\"name\": \"a\", \"ttl\": 10}} | failed to parse f.json: check.ttl: 10, expected a duration in quotes as in \"10s\"",
+                "{\"check\": {\"name\": \"a\", \"ttl\": 10}} | failed to parse f.json: check.ttl: 10, expected a duration string such as \"10s\"",
                 "{\"checks\": [{\"name\": \"a\", \"tcp\": \"x\", \"interval\": \"10\"}]} | failed to parse f.json: checks[0].interval: missing unit in duration \"10\", expected a number with a unit as in \"10s\" or \"1m30s\"",
-                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: there are no checks of Windows services; remove it to start without",
+                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: there are no checks of Windows services; remove the setting to start without it",
                 "{\"check\": {\"name\": \"a\", \"script\": \"x\", \"args\": [\"y\"], \"interval\": \"1s\"}} | failed to parse f.json: check: expected \"args\" or \"script\", not both",
                 "{\"server\": \"yes\"} | failed to parse f.json: server: \"yes\", expected true or false",
-                "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 for off",
+                "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 to disable it",
                 "{\"ports\": 1} | failed to parse f.json: ports: 1, expected an object",
-                "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta: 1, expected only texts in it",
+                "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta: 1, expected a string",
                 "[] | failed to parse f.json: a list, expected an object",
                 "{\"watches\": [{\"type\": \"nope\"}]} | failed to parse f.json: watches[0]: Unsupported watch type: nope",
                 "{\"watches\": [{\"type\": \"nodes\"}]} | failed to parse f.json: watches[0]: expected \"args\", or \"handler_type\": \"http\" with \"http_handler_config\"",
@@ -460,7 +460,7 @@ class ConfigLoaderTest {
                 .containsExactly("nodes");
         assertThat(sources.warnings())
                 .containsExactly(
-                        "w.json: watches[0] has no effect: watches of the type connect_roots belong to a service mesh");
+                        "w.json: watches[0] has no effect: watches of type connect_roots require a service mesh");
     }
 
     @Test
@@ -529,7 +529,7 @@ class ConfigLoaderTest {
                 .isEqualTo(
                         warned
                                 ? List.of(
-                                        "w.json: any user of this host may write this file and so run programs as the agent: chmod o-w w.json")
+                                        "w.json: the file is world-writable, so any local user can run commands as the agent; to fix this: chmod o-w w.json")
                                 : List.of());
     }
 
@@ -594,7 +594,7 @@ class ConfigLoaderTest {
                 "{\"serf_lan_allowed_cidrs\": [\"10.0.0.0/40\"]} | serf_lan_allowed_cidrs: invalid CIDR address: 10.0.0.0/40",
                 "{\"encrypt\": \"no key\"} | encrypt has invalid key: illegal base64 data",
                 "{\"ports\": {\"http\": 8600}} | ports.dns and ports.http are both 8600",
-                "{\"ports\": {\"serf_lan\": 0}} | ports.serf_lan and ports.server cannot be off: other agents need them",
+                "{\"ports\": {\"serf_lan\": 0}} | ports.serf_lan and ports.server cannot be disabled, because other agents connect to them",
                 "{\"retry_interval\": \"-1s\"} | retry_interval must be >= 0s, is -1s"
             })
     void settingsThatContradictAreTold(String flags, String fault) {
@@ -646,7 +646,8 @@ class ConfigLoaderTest {
     void protectionThatIsNotThereStopsTheStart(String file, String reason) {
         assertThat(sources.file("f.json", file).fault())
                 .isEqualTo(
-                        "failed to parse f.json: %s; remove it to start without".formatted(reason));
+                        "failed to parse f.json: %s; remove the setting to start without it"
+                                .formatted(reason));
     }
 
     /** Seen: an agent that was told to deny everything started, and allowed everything. */
@@ -654,14 +655,14 @@ class ConfigLoaderTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "{\"acl\": {\"default_policy\": \"deny\"}} | acl.default_policy is set without acl.enabled",
-                "{\"acl\": {\"default_policy\": \"warn\"}} | acl.default_policy is set without acl.enabled",
-                "{\"acl_default_policy\": \"deny\", \"acl_master_token\": \"x\"} | acl.default_policy is set without acl.enabled",
-                "{\"acl\": {\"enable_key_list_policy\": true}} | acl.enable_key_list_policy is set without acl.enabled",
-                "{\"acl\": {\"tokens\": {\"master\": \"x\"}}} | acl.tokens.initial_management is set without acl.enabled",
-                "{\"verify_incoming_https\": true} | verify_incoming_https set, but HTTPS is off",
-                "{\"tls\": {\"https\": {\"verify_incoming\": true}}} | verify_incoming_https set, but HTTPS is off",
-                "{\"limits\": {\"request_limits\": {\"mode\": \"enforcing\"}}} | limits.request_limits.mode: the rate of requests is not limited"
+                "{\"acl\": {\"default_policy\": \"deny\"}} | acl.default_policy is set but ACLs are not enabled",
+                "{\"acl\": {\"default_policy\": \"warn\"}} | acl.default_policy is set but ACLs are not enabled",
+                "{\"acl_default_policy\": \"deny\", \"acl_master_token\": \"x\"} | acl.default_policy is set but ACLs are not enabled",
+                "{\"acl\": {\"enable_key_list_policy\": true}} | acl.enable_key_list_policy is set but ACLs are not enabled",
+                "{\"acl\": {\"tokens\": {\"master\": \"x\"}}} | acl.tokens.initial_management is set but ACLs are not enabled",
+                "{\"verify_incoming_https\": true} | verify_incoming_https is set, but HTTPS is disabled",
+                "{\"tls\": {\"https\": {\"verify_incoming\": true}}} | verify_incoming_https is set, but HTTPS is disabled",
+                "{\"limits\": {\"request_limits\": {\"mode\": \"enforcing\"}}} | limits.request_limits.mode: request rate limiting is not supported"
             })
     void protectionThatWouldStayOffStopsTheStart(String file, String fault) {
         assertThat(sources.file("f.json", file).fault()).startsWith(fault);
@@ -794,9 +795,9 @@ class ConfigLoaderTest {
             delimiter = '|',
             value = {
                 "{\"ports\": {\"https\": 1}, \"verify_incoming_https\": true} | verify_incoming_https set, and no CA certificate (ca_file) provided!",
-                "{\"ports\": {\"https\": 1}, \"tls\": {\"https\": {\"key_file\": \"/k\"}}} | cert_file and key_file: each needs the other",
+                "{\"ports\": {\"https\": 1}, \"tls\": {\"https\": {\"key_file\": \"/k\"}}} | cert_file and key_file must be set together",
                 "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500",
-                "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": only HTTP without TLS listens on UNIX sockets, see addresses.http"
+                "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": Unix sockets are supported only for plain HTTP, in addresses.http"
             })
     void httpsThatCanNotBeServedAsAskedIsRefused(String file, String fault) {
         assertThat(sources.file("f.json", file).fault()).contains(fault);
@@ -810,7 +811,7 @@ class ConfigLoaderTest {
         assertThat(sources.flags("{\"client_addr\": \"127.0.0.1 10.0.0.7\"}").warnings())
                 .singleElement()
                 .asString()
-                .contains("HTTP on 10.0.0.7 lets everybody in");
+                .contains("HTTP on 10.0.0.7 accepts any client");
     }
 
     /** As Consul before 0.7 wanted it, where the page was a directory. */
@@ -1014,7 +1015,7 @@ class ConfigLoaderTest {
         assertThat(sources.config().gossip().retryJoin()).containsExactly("10.0.0.2");
         assertThat(sources.warnings())
                 .containsExactly(
-                        "retry_join: \"provider=aws\" is not supported, nodes are not looked up in a cloud: name servers by address or DNS name");
+                        "retry_join: cloud auto-join (\"provider=aws\") is not supported: list the servers by IP address or DNS name");
     }
 
     @Test
@@ -1023,7 +1024,7 @@ class ConfigLoaderTest {
         assertThat(sources.config().http().addresses()).isEmpty();
         assertThat(sources.config().dns().addresses()).containsExactly("127.0.0.1");
         assertThat(sources.warnings())
-                .containsExactly("client_addr is empty: http listens nowhere");
+                .containsExactly("client_addr is empty: http will not listen on any address");
     }
 
     @Test

@@ -39,10 +39,10 @@ import registry.server.state.State;
 import registry.server.state.TableDef;
 
 /**
- * {@code /v1/acl}: tokens, policies and roles. Source: Consul 1.9.8
+ * The {@code /v1/acl} endpoints for tokens, policies and roles. Source: Consul 1.9.8
  *
- * @param dataDir of this server
- * @param copier null in a datacenter with tokens of its own
+ * @param dataDir this server's data directory, which may contain the bootstrap reset file
+ * @param replicator supplies the replicator, or null unless this is a secondary datacenter
  */
 public record AclEndpoint(
         Proposer proposer,
@@ -54,17 +54,19 @@ public record AclEndpoint(
     private static final Permission READ = Permission.read(Resource.ACL, "");
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
-    /** Resolves the request's own token to a {@link ResolvedToken}, for agents. */
+    /**
+     * The internal route with which agents resolve a request's token to a {@link ResolvedToken}.
+     */
     public static final ServerRoute<AclEndpoint> GRANT =
             read("ACL.Grant", null, AclEndpoint::grant);
 
-    /** Returns the {@link AclDenials} of the responding server. */
+    /** The internal route that returns the {@link AclDenials} of the responding server. */
     public static final ServerRoute<AclEndpoint> DENIALS =
             read("ACL.Refusals", READ, (_, _) -> refusals());
 
     /**
-     * Returns all tokens, policies and roles for replication to another datacenter. They are
-     * omitted if nothing has changed since the index {@code known}.
+     * The internal route that returns the tokens, policies and roles for replication to another
+     * datacenter. They are omitted if the ACL index equals the parameter {@code known}.
      */
     public static final ServerRoute<AclEndpoint> REPLICATION_SOURCE =
             read("ACL.Source", WRITE, AclEndpoint::source, "known");
@@ -145,7 +147,10 @@ public record AclEndpoint(
 
     private static final int MOST_RIGHTS = 64;
 
-    /** The API of Consul before 1.4, which left it in 1.11. */
+    /**
+     * The first path segments of the legacy ACL API, which Consul deprecated in 1.4 and removed in
+     * 1.11.
+     */
     private static final Set<String> LEGACY =
             Set.of("create", "update", "destroy", "info", "clone", "list", "rules");
 
@@ -156,7 +161,10 @@ public record AclEndpoint(
     }
 
     /**
-     * @param right null for what the caller's own token is
+     * Creates a query route that requires ACLs to be enabled.
+     *
+     * @param permission the required permission, or null if the route only describes the caller's
+     *     token
      */
     private static ServerRoute<AclEndpoint> read(
             String path,
@@ -187,7 +195,10 @@ public record AclEndpoint(
         return ServerRoute.leaderQuery(method, path, onReadyLeader(handler));
     }
 
-    /** Runs a handler only if ACLs are enabled and this leader has applied all earlier terms. */
+    /**
+     * Wraps a handler so that it runs only if ACLs are enabled and this leader has applied all
+     * entries of earlier terms.
+     */
     private static ServerRoute.Handler<AclEndpoint> onReadyLeader(
             ServerRoute.Handler<AclEndpoint> handler) {
         return (endpoint, state, caller, request) -> {
@@ -200,9 +211,10 @@ public record AclEndpoint(
     }
 
     /**
-     * A change, which the primary datacenter does if the object is not this one's own.
+     * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter
+     * forwards the request to the primary datacenter unless the object is local.
      *
-     * @param reader one of {@link AclRequestParser}
+     * @param parser the {@link AclRequestParser} method that parses the request
      */
     private static ServerRoute<AclEndpoint> change(
             String method,
@@ -229,17 +241,21 @@ public record AclEndpoint(
                 : ReplicatedAclTable.isOwn(state, table, Keys.fold(id));
     }
 
-    /** The result is what was written, or {@code true} for a deletion. */
+    /** Proposes a command and returns the stored object, or {@code true} for a deletion. */
     private JsonNode propose(AclOp<?> op) {
         return Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    /** The token, and its secret once more under the name that it had in early versions. */
+    /**
+     * Creates the first management token. The response repeats the secret in the legacy field
+     * {@code ID}.
+     */
     ApiResponse bootstrap(State state, Authorizer caller, ServerRequest request) {
         AclReplicator now = copier.get();
         if (now != null) {
             throw ApiException.rejected(
-                    "the first token is created in datacenter " + now.status().sourceDatacenter());
+                    "ACLs must be bootstrapped in the primary datacenter "
+                            + now.status().sourceDatacenter());
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
         AclOp.Bootstrap op = AclRequestParser.bootstrap(request, resetFile);
@@ -264,12 +280,15 @@ public record AclEndpoint(
         return ApiResponse.json(request, now == null ? AclReplication.NONE : now.status());
     }
 
-    /** The primary datacenter is another cluster now, and that is right. */
+    /**
+     * Confirms that replication may continue although the primary datacenter is now a different
+     * cluster.
+     */
     ApiResponse accept(State state, Authorizer caller, ServerRequest request) {
         caller.require(WRITE);
         AclReplicator now = copier.get();
         if (now == null) {
-            throw ApiException.rejected("this datacenter has its own tokens");
+            throw ApiException.rejected("ACL replication is not enabled in this datacenter");
         }
         now.accept();
         return ApiResponse.json(request, true);
@@ -285,11 +304,11 @@ public record AclEndpoint(
 
     ApiResponse absent(State state, Authorizer caller, ServerRequest request) {
         return LEGACY.contains(request.name().split("/", 2)[0])
-                ? ApiResponse.text(410, "The API of before Consul 1.4 was removed in Consul 1.11")
-                : ApiResponse.text(404, "There are no auth methods, and nothing else at this path");
+                ? ApiResponse.text(410, "The legacy ACL API was removed in Consul 1.11")
+                : ApiResponse.text(404, "Unknown ACL endpoint. Auth methods are not supported");
     }
 
-    /** A right that somebody asks for, and whether the token has it. */
+    /** A permission to check and, in the response, whether the token has it. */
     private record Question(
             String resource, String segment, String access, @Nullable Boolean allow) {
         Question answered(CompiledPolicy rules) {
@@ -327,8 +346,9 @@ public record AclEndpoint(
     }
 
     /**
-     * {@code /v1/acl/tokens}: those with the {@code policy}, {@code role} or {@code servicename};
-     * no token is of an {@code authmethod}. Secrets are for callers who may change tokens.
+     * Serves {@code /v1/acl/tokens}, optionally filtered by {@code policy}, {@code role} or {@code
+     * servicename}. A filter by {@code authmethod} matches no token. Secrets are hidden unless the
+     * caller has {@code acl:write}.
      */
     private static ReadPlan tokens(ServerRequest request) {
         if (TOKEN_FILTERS.stream().filter(name -> !request.first(name).isEmpty()).count() > 1) {
@@ -357,18 +377,19 @@ public record AclEndpoint(
     }
 
     /**
-     * Whether one element of the list {@code member} has the wanted text; true for an empty one.
+     * Returns whether {@code expected} is empty or equals {@code field} of an element of the list
+     * {@code listName}.
      */
     private static boolean has(JsonNode object, String member, String field, String wanted) {
         return wanted.isEmpty() || object.path(member).findValuesAsText(field).contains(wanted);
     }
 
-    /** The answer to a read of one object. Source: Consul 1.9.8 */
+    /** Returns the object, or a 403 response if it is null. Source: Consul 1.9.8 */
     private static Object found(@Nullable Object object) {
         return object == null ? ApiResponse.text(403, "ACL not found") : object;
     }
 
-    /** {@code /v1/acl/token/ACCESSOR}. */
+    /** Serves {@code /v1/acl/token/ACCESSOR}. */
     private ReadPlan token(ServerRequest request) {
         Keys.requireUuid(request.name(), "failed acl token lookup");
         String accessorId = Keys.fold(request.name());
@@ -383,7 +404,7 @@ public record AclEndpoint(
                                         caller.allows(WRITE))));
     }
 
-    /** {@code /v1/acl/token/self}. */
+    /** Serves {@code /v1/acl/token/self}. */
     private ReadPlan self(ServerRequest request) {
         return read(
                 AclTables.TOKENS.name(),
@@ -412,14 +433,12 @@ public record AclEndpoint(
         return shown;
     }
 
-    /** What this server has refused, or would have. */
+    /** Returns the permissions that this server has denied, or has only warned about. */
     private static ReadPlan refusals() {
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());
     }
 
-    /**
-     * What the token of the request is given, for agents: a {@link registry.rpc.acl.ResolvedToken}.
-     */
+    /** Resolves the request's token to a {@link registry.rpc.acl.ResolvedToken} for an agent. */
     private ReadPlan grant(ServerRequest request) {
         return read(TokenResolver.SCOPE, (state, _) -> tokens.grant(state, request.token()));
     }
@@ -440,7 +459,7 @@ public record AclEndpoint(
         }
     }
 
-    /** {@code /v1/acl/policies}: without their rules. */
+    /** Serves {@code /v1/acl/policies}, which omits the rules. */
     private static ReadPlan policies() {
         return read(
                 AclTables.POLICIES.name(),
@@ -455,14 +474,14 @@ public record AclEndpoint(
                                 .toList());
     }
 
-    /** A policy by its ID, or by its name if that is empty. */
+    /** Reads a policy by ID, or by name if the ID is empty. */
     private static ReadPlan policy(String id, String name) {
         return read(
                 AclTables.POLICIES.name(),
                 (state, _) -> found(AclObjects.POLICY.find(state, id, name)));
     }
 
-    /** {@code /v1/acl/roles}: those with the {@code policy}. */
+    /** Serves {@code /v1/acl/roles}, optionally filtered by {@code policy}. */
     private static ReadPlan roles(ServerRequest request) {
         return read(
                 AclTables.ROLES.name(),
@@ -475,9 +494,8 @@ public record AclEndpoint(
     }
 
     /**
-     * A role by its ID, or by its name if that is empty.
-     *
-     * @throws ApiException NOT_FOUND, without a text, when it is unknown
+     * Reads a role by ID, or by name if the ID is empty. An unknown role results in a 404 response
+     * with an empty body.
      */
     private static ReadPlan role(String id, String name) {
         return read(

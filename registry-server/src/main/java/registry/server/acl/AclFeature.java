@@ -24,7 +24,9 @@ import registry.server.state.StateStore;
 public final class AclFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(AclFeature.class);
 
-    /** The server's replicator, which is null unless this is a secondary datacenter. */
+    /**
+     * The holder of the server's replicator, which is null unless this is a secondary datacenter.
+     */
     private static final class Replication {
         volatile @Nullable AclReplicator replicator;
     }
@@ -94,7 +96,7 @@ public final class AclFeature implements Feature {
         }
     }
 
-    /** Starts to replicate ACLs from the primary datacenter. */
+    /** Starts replicating ACLs from the primary datacenter. */
     public static void startReplication(ServerContext server, PrimaryDatacenter primary) {
         replication(server).replicator =
                 new AclReplicator(
@@ -104,7 +106,7 @@ public final class AclFeature implements Feature {
                         server.consensus()::isReadyLeader);
     }
 
-    /** Returns the server's replicator, or null if this datacenter has its own ACLs. */
+    /** Returns the server's replicator, or null unless this is a secondary datacenter. */
     public static @Nullable AclReplicator replicator(ServerContext server) {
         return replication(server).replicator;
     }

@@ -22,9 +22,9 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * What tokens, policies and roles have in common, as members of their JSON: a hash of the content,
- * indexes, and links to policies and roles. Rows have the IDs of these alone, since names change;
- * what is shown has both.
+ * Helpers for what tokens, policies and roles have in common: a content hash, Raft indexes, and
+ * links to policies and roles. Stored links contain only the ID, because names can change.
+ * Responses contain both the ID and the current name.
  */
 @Deterministic
 public final class AclObjects {
@@ -36,17 +36,20 @@ public final class AclObjects {
     private AclObjects() {}
 
     /**
-     * Policies or roles.
+     * A type of object that can be linked to: policy or role.
      *
-     * @param member holds the links to them
-     * @param table grouped by name
+     * @param linksField the JSON field that holds links to objects of this type
+     * @param table the table, whose first secondary index is by name
      */
     record Kind<R>(String title, String member, TableDef<R> table, Function<R, String> name) {
         String word() {
             return title.toLowerCase(Locale.ROOT);
         }
 
-        /** The object of an ID, or of a name when the ID is empty. */
+        /**
+         * Returns the object with the ID, or with the name if the ID is empty, or null if none
+         * exists.
+         */
         @Nullable R find(StateView state, String id, String named) {
             return id.isEmpty()
                     ? state
@@ -60,9 +63,9 @@ public final class AclObjects {
         }
 
         /**
-         * The links by ID.
+         * Resolves links by ID or name to distinct links by ID.
          *
-         * @throws ApiException REFUSED for a link to what does not exist
+         * @throws ApiException if a linked object does not exist
          */
         List<AclGrants.Link> linked(StateView state, List<AclGrants.Link> links) {
             return links.stream()
@@ -89,9 +92,10 @@ public final class AclObjects {
     }
 
     /**
-     * The object as a command stores it. It keeps its CreateIndex if it was imported with one.
+     * Returns the object with its hash and indexes set for storage. An imported object keeps its
+     * CreateIndex.
      *
-     * @param before the object in whose place it comes; null for none
+     * @param before the object that is replaced, or null if there is none
      */
     static <R extends AclObject<R>> R stamped(Tx tx, R object, @Nullable R before) {
         long created =
@@ -105,12 +109,12 @@ public final class AclObjects {
                 tx.index());
     }
 
-    /** The object without a CreateIndex: only imports choose one. */
+    /** Returns the object with its CreateIndex cleared, because only imports may set it. */
     static <R extends AclObject<R>> R withoutIndex(R object) {
         return object.withHashAndIndexes(object.hash(), 0, object.modifyIndex());
     }
 
-    /** The token with links by ID; see {@link Kind#linked}. */
+    /** Returns the token with its links resolved to IDs; see {@link Kind#resolveLinks}. */
     static AclToken linked(StateView state, AclToken token) {
         return new AclToken(
                 token.accessorId(),
@@ -134,7 +138,10 @@ public final class AclObjects {
                 grants.templatedPolicies());
     }
 
-    /** The JSON of the object in answers, without links to what was deleted. */
+    /**
+     * Returns the JSON of an object for a response. Adds the current name to each link and omits
+     * links to deleted objects.
+     */
     public static ObjectNode shown(StateView state, Object object) {
         ObjectNode json = Json.mapper().valueToTree(object);
         for (Kind<?> kind : KINDS) {

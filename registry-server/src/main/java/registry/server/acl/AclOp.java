@@ -18,13 +18,17 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** What changes tokens, policies and roles. Objects in results are JSON. */
+/**
+ * A command that changes tokens, policies or roles. Commands that return an object return it as
+ * JSON.
+ */
 public sealed interface AclOp<T> extends Op<T> {
     /**
-     * Adds the objects that always exist, and the configured management token.
+     * A command that creates the global-management policy, the anonymous token and the configured
+     * management token, if they are missing.
      *
-     * @param created the time of day, for the new tokens
-     * @param management its secret is the configured one; null for none
+     * @param created the creation time of the anonymous token
+     * @param management the initial management token, or null if none is configured
      */
     record Initialize(String created, @Nullable AclToken management) implements AclOp<Boolean> {
         @Override
@@ -51,9 +55,10 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * Creates the first management token; the result is the token.
+     * A command that creates the first management token and returns it.
      *
-     * @param reset the index of the last bootstrap, when there may be another one; else 0
+     * @param reset the index from the bootstrap reset file, which must equal the index of the last
+     *     bootstrap, or 0 if there is no such file
      */
     record Bootstrap(AclToken token, long reset) implements AclOp<String> {
         /** Throws an {@link ApiException} if the state does not allow this bootstrap. */
@@ -75,7 +80,7 @@ public sealed interface AclOp<T> extends Op<T> {
         @Override
         public String apply(Tx tx) {
             requireAllowed(tx);
-            // A new leader may not have done that yet.
+            // A new leader may not have created the built-in objects yet.
             new Initialize(token.createTime(), null).apply(tx);
             String created = new CreateToken(token, 0).apply(tx);
             tx.bumpIndex(AclTables.BOOTSTRAP);
@@ -84,9 +89,9 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * Adds a token; the result is the token.
+     * A command that creates a token and returns it.
      *
-     * @param lifetimeMillis 0 when it does not expire
+     * @param lifetimeMillis the time until the token expires, or 0 if it never expires
      */
     record CreateToken(AclToken token, long lifetimeMillis) implements AclOp<String> {
         @Override
@@ -105,7 +110,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Changes what a token is given; the result is the token. */
+    /** A command that updates the description and grants of a token and returns the token. */
     record UpdateToken(AclToken token) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
@@ -134,7 +139,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Removes tokens; unknown ones have gone already. */
+    /** A command that deletes tokens. Unknown IDs are ignored. */
     record DeleteTokens(List<String> accessorIds) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -143,7 +148,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Binds a node to the token of its agent, unless it is bound already. */
+    /** A command that binds a node to its agent's token, unless the node is already bound. */
     record BindNode(NodeToken token) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -154,7 +159,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Adds a policy, or puts it in the place of the one with its ID; the result is the policy. */
+    /** A command that creates a policy, or replaces the one with the same ID, and returns it. */
     record PutPolicy(AclPolicy policy, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
@@ -172,7 +177,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Removes a policy, also from tokens and roles. */
+    /** A command that deletes a policy. Links to it no longer appear in tokens and roles. */
     record DeletePolicy(String id) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -180,7 +185,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Adds a role, or puts it in the place of the one with its ID; the result is the role. */
+    /** A command that creates a role, or replaces the one with the same ID, and returns it. */
     record PutRole(AclRole role, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
@@ -189,7 +194,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** Removes a role, also from tokens. */
+    /** A command that deletes a role. Links to it no longer appear in tokens. */
     record DeleteRole(String id) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -198,10 +203,12 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * Copies objects of the primary datacenter, with all their links, and removes copies.
+     * A command that stores replicas of the primary datacenter's objects, without validating their
+     * links, and deletes obsolete replicas.
      *
-     * @param cluster as {@link AclReplicationPayload#cluster}
-     * @param gone keys of {@link ReplicatedAclTable#COPIES}; what belongs to this datacenter stays
+     * @param cluster the identity of the source cluster; see {@link AclReplicationPayload#cluster}
+     * @param gone the {@link ReplicatedAclTable#REPLICAS} keys of the replicas to delete; objects
+     *     that have become local are kept
      */
     record Copy(
             String cluster,
@@ -247,14 +254,17 @@ public sealed interface AclOp<T> extends Op<T> {
         }
         R stored = AclTables.put(tx, kind.table(), object);
         if (before != null && !kind.name().apply(before).equals(name)) {
-            // Names are part of what tokens and roles show.
+            // Responses for tokens and roles include the names of linked objects.
             AclTables.moved(tx, AclTables.TOKENS, AclTables.ROLES);
         }
         return shown(tx, stored);
     }
 
     /**
-     * @param linked tables whose rows may have had links to it
+     * Deletes an object if it exists.
+     *
+     * @param linkingTables the tables whose rows may link to the object, and whose indexes must
+     *     advance
      */
     private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linked) {
         if (tx.get(def, id) != null) {

@@ -10,12 +10,13 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.State;
 
 /**
- * What a datacenter gives to those whose primary it is: all but what each datacenter has by itself.
+ * The ACL objects that a primary datacenter sends to its secondaries: everything except built-in
+ * policies and local tokens.
  *
- * @param cluster another text after the cluster was founded anew, restored from a snapshot, or
- *     bootstrapped again
- * @param now the wall clock there, by which its tokens expire
- * @param complete false when the reader has the rest already; it is left out then
+ * @param cluster the identity of the source cluster, which changes when the cluster is recreated or
+ *     restored from a snapshot, or when its ACLs are bootstrapped again
+ * @param now the source's wall-clock time, from which the remaining token lifetimes are computed
+ * @param complete false if the secondary is already up to date, in which case the lists are empty
  */
 record AclReplicationPayload(
         String cluster,
@@ -27,9 +28,7 @@ record AclReplicationPayload(
     private static final Set<String> BUILT_IN =
             Set.of(AclTables.MANAGEMENT, AclTables.READ_ONLY.id());
 
-    /**
-     * @param known index of what the reader has
-     */
+    /** Creates the payload for a secondary that has replicated up to {@code knownIndex}. */
     static AclReplicationPayload of(State state, String clusterId, long known) {
         String cluster = clusterId + "/" + state.index(AclTables.BOOTSTRAP);
         if (state.index(TokenResolver.SCOPE) == known) {

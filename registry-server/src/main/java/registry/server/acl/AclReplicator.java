@@ -23,28 +23,31 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.StateStore;
 
 /**
- * Keeps copies of the tokens, policies and roles of the primary datacenter, on the leader, and
- * sends changes of them there. Tokens are decided by the copies alone.
+ * The replicator of tokens, policies and roles from the primary datacenter. It replicates only
+ * while this server is the leader, and also forwards ACL writes to the primary. Tokens are always
+ * resolved locally, so they keep working while the primary is unreachable.
+ *
+ * <p>This class is thread-safe.
  */
 public final class AclReplicator implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(AclReplicator.class);
 
-    /** How old the copy may look while nothing changes. */
+    /** The wait time of the blocking query, which bounds the reported lag while nothing changes. */
     private static final Duration HEARTBEAT = Duration.ofSeconds(15);
 
     private static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** A line that is cut for a moment is no news. */
+    /** How long replication must fail before it is reported, so that brief outages are ignored. */
     private static final Duration SETTLED = Duration.ofMinutes(1);
 
-    /** How long a write waits until its copy is here. */
+    /** How long a forwarded write waits for its result to be replicated back. */
     private static final long ARRIVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final PrimaryDatacenter primary;
     private final StateStore store;
     private final Proposer proposer;
     private final BooleanSupplier leads;
-    private final Thread thread = Thread.ofVirtual().name("token-copier").unstarted(this::run);
+    private final Thread thread = Thread.ofVirtual().name("acl-replicator").unstarted(this::run);
 
     @GuardedBy("this")
     private long index;
@@ -67,14 +70,17 @@ public final class AclReplicator implements AutoCloseable {
     @GuardedBy("this")
     private List<String> conflicts = List.of();
 
-    /** The cluster that answers for the primary now, and the one that may replace another. */
+    /** The identity of the cluster that most recently responded as the primary datacenter. */
     @GuardedBy("this")
     private String offered = "";
 
     @GuardedBy("this")
     private String accepted = "";
 
-    /** Our index of tokens when all of them were last compared. Used by {@link #thread}. */
+    /**
+     * The local ACL index at the last full comparison, or -1 to force one. Confined to {@link
+     * #thread}.
+     */
     private long compared = -1;
 
     public AclReplicator(
@@ -98,16 +104,20 @@ public final class AclReplicator implements AutoCloseable {
                     copy();
                 } catch (ApiException e) {
                     boolean isRefused = e.kind() == ApiException.Kind.FORBIDDEN;
-                    failed((isRefused ? "acl.tokens.replication is refused: " : "") + e.text());
+                    failed(
+                            (isRefused
+                                            ? "the primary datacenter denied acl.tokens.replication: "
+                                            : "")
+                                    + e.text());
                     Thread.sleep(RETRY);
                 } catch (RuntimeException e) {
-                    log.error("tokens can't be copied", e);
+                    log.error("ACL replication failed unexpectedly", e);
                     failed(e.toString());
                     Thread.sleep(HEARTBEAT);
                 }
             }
         } catch (InterruptedException closed) {
-            // There is nothing more to do.
+            // close() interrupts this thread to stop it.
         }
     }
 
@@ -117,12 +127,15 @@ public final class AclReplicator implements AutoCloseable {
         return leading;
     }
 
-    /** Waits for the next change, there or here, and makes up for it. */
+    /**
+     * Runs one replication round. Blocks until the primary's ACLs change or the query times out,
+     * unless a full comparison is due, and then applies the differences.
+     */
     void copy() throws InterruptedException {
         if (primary.secret().get().isEmpty()) {
             throw ApiException.rejected("acl.tokens.replication is not set");
         }
-        // What has changed here may be a conflict that is solved.
+        // A local change may have resolved a conflict, so it forces a full comparison.
         boolean unchanged = compared == store.current().index(TokenResolver.SCOPE);
         long known = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(Long.toString(known)));
@@ -141,12 +154,14 @@ public final class AclReplicator implements AutoCloseable {
         offered = now;
         if (!accepted.equals(now) && ReplicatedAclTable.isStranger(store.current(), now)) {
             throw ApiException.rejected(
-                    "datacenter %s was founded anew, restored or bootstrapped again, and may lack tokens: to take over what it has now, call registry acl replication -accept"
+                    ("datacenter %s was recreated, restored or bootstrapped again, and may "
+                                    + "be missing tokens. To replicate its current ACLs, run: registry acl "
+                                    + "replication -accept")
                             .formatted(primary.name()));
         }
     }
 
-    /** Returns the conflicts. */
+    /** Proposes commands until no difference remains, and returns the conflicts. */
     private List<String> apply(AclReplicationPayload there) {
         while (true) {
             var here = store.current();
@@ -162,10 +177,17 @@ public final class AclReplicator implements AutoCloseable {
 
     private synchronized void succeeded(long copied, List<String> left) {
         if (!logged.isEmpty() || lastSuccess.equals(AclReplication.NEVER)) {
-            log.info("tokens are copied: datacenter={} index={}", primary.name(), copied);
+            log.info(
+                    "ACL replication is up to date: datacenter={} index={}",
+                    primary.name(),
+                    copied);
         }
         if (!left.equals(conflicts)) {
-            left.forEach(each -> log.warn("not copied from {}: {}", primary.name(), each));
+            left.forEach(each ->
+                    log.warn(
+                            "skipped ACL object during replication: datacenter={} reason=\"{}\"",
+                            primary.name(),
+                            each));
         }
         error = "";
         logged = "";
@@ -176,17 +198,21 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private synchronized void failed(String why) {
-        // The primary may be found a moment after the start.
+        // Log an error only when it repeats, because the primary may not be discovered until
+        // shortly after startup.
         if (why.equals(error) && !why.equals(logged)) {
             logged = why;
-            log.warn("tokens are not copied: datacenter={} error=\"{}\"", primary.name(), why);
+            log.warn("failed to replicate ACLs: datacenter={} error=\"{}\"", primary.name(), why);
         }
         compared = -1;
         error = why;
         lastError = now();
     }
 
-    /** When the copy was last complete; when this server began to lead if it does not know. */
+    /**
+     * Returns the time of the last successful round, or the time at which this server became the
+     * leader if there was none.
+     */
     @GuardedBy("this")
     private Instant since() {
         return lastSuccess.equals(AclReplication.NEVER) ? leaderSince : lastSuccess;
@@ -213,7 +239,10 @@ public final class AclReplicator implements AutoCloseable {
                 conflicts);
     }
 
-    /** What users should know: copies that are old. */
+    /**
+     * Returns a finding if this server is the leader and replication has been failing for at least
+     * a minute, or else an empty list.
+     */
     public synchronized List<Finding> findings() {
         if (error.isEmpty() || !checkLeading() || since().isAfter(Instant.now().minus(SETTLED))) {
             return List.of();
@@ -224,16 +253,20 @@ public final class AclReplicator implements AutoCloseable {
         return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, since()));
     }
 
-    /** Takes over what the primary has now, whichever cluster it is. */
+    /**
+     * Accepts the cluster that most recently responded as the primary, even if the existing
+     * replicas came from another cluster.
+     */
     synchronized void accept() {
         accepted = offered;
     }
 
     /**
-     * Lets the primary do a write, with the rights of the caller there, and waits a little for the
-     * copy.
+     * Forwards a write to the primary datacenter with the caller's token, and then waits up to two
+     * seconds for the result to be replicated.
      *
-     * @throws ApiException as the primary refused; UNREACHABLE at once while it is away
+     * @throws ApiException the primary's error, or {@code UNREACHABLE} if the primary is
+     *     unreachable or has no leader
      */
     ApiResponse passOn(ServerRequest write) throws InterruptedException {
         try {
@@ -245,7 +278,7 @@ public final class AclReplicator implements AutoCloseable {
                 case NO_LEADER, UNREACHABLE ->
                         new ApiException(
                                 ApiException.Kind.UNREACHABLE,
-                                "tokens, policies and roles are changed in datacenter %s: %s"
+                                "failed to forward ACL write to primary datacenter %s: %s"
                                         .formatted(primary.name(), e.text()),
                                 e);
                 default -> e;

@@ -31,8 +31,9 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * What requests want to create, change and delete of tokens, policies and roles. Each request is
- * read first; then its command is made, but only for those who may. Source: Consul 1.9.8
+ * The parser of requests that create, update or delete tokens, policies and roles. Each method
+ * decodes the request immediately and returns a supplier that validates it and builds the command,
+ * so that the endpoint can check permissions in between. Source: Consul 1.9.8
  */
 public final class AclRequestParser {
     private static final String RESERVED = "00000000-0000-0000-0000-0000000000";
@@ -66,7 +67,7 @@ public final class AclRequestParser {
         }
     }
 
-    /** What the body names must be what the path names. */
+    /** Rejects the request if its body contains an ID that differs from the ID in the path. */
     private static void requireSame(ServerRequest request, String inBody, String kind) {
         if (!inBody.isEmpty() && !inBody.equalsIgnoreCase(request.name())) {
             throw ApiException.badRequest(
@@ -77,7 +78,7 @@ public final class AclRequestParser {
         }
     }
 
-    /** A new token that may do everything. */
+    /** Returns a new token with the global-management policy. */
     private static AclToken management(String secret, String description) {
         var all = new AclGrants.Link(AclTables.MANAGEMENT, "");
         var grants = new AclGrants(List.of(all), List.of(), List.of(), List.of());
@@ -86,9 +87,9 @@ public final class AclRequestParser {
     }
 
     /**
-     * Creates what always exists, and the configured management token.
+     * Returns the command that creates the built-in objects and the initial management token.
      *
-     * @param secret of that token; empty for none
+     * @param secret the secret of the initial management token, or empty if none is configured
      */
     public static AclOp<?> begin(String secret) {
         return new AclOp.Initialize(
@@ -97,9 +98,10 @@ public final class AclRequestParser {
     }
 
     /**
-     * Creates the first management token.
+     * Returns the command that creates the first management token.
      *
-     * @param resetFile allows another bootstrap to whoever can write it on the leader
+     * @param resetFile the file that an operator can create on the leader to allow another
+     *     bootstrap
      */
     static AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
         String chosen = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
@@ -117,9 +119,9 @@ public final class AclRequestParser {
     }
 
     /**
-     * The body of a request for a token.
+     * The decoded body of a token request.
      *
-     * @param lifetime zero for what the token says
+     * @param lifetime the {@code ExpirationTTL}, or zero if it is absent
      */
     private record Wanted(AclToken token, Duration lifetime) {}
 
@@ -169,7 +171,7 @@ public final class AclRequestParser {
         return () -> copy(existing(state, request), description);
     }
 
-    /** The token without links to what was deleted. */
+    /** Returns the token named in the path, without its links to deleted objects. */
     private static AclToken existing(State state, ServerRequest request) {
         AclToken token = AclTables.token(state, Keys.fold(request.name()));
         if (token == null) {
@@ -197,7 +199,10 @@ public final class AclRequestParser {
         };
     }
 
-    /** A new token that is given what the source is; it expires at the same time. */
+    /**
+     * Returns the command that creates a token with the same grants and expiration time as {@code
+     * source}.
+     */
     private static AclOp<?> copy(AclToken source, String description) {
         AclToken token =
                 new AclToken(
@@ -216,7 +221,9 @@ public final class AclRequestParser {
     }
 
     /**
-     * @param lifetime null when it does not expire
+     * Validates a token and returns the command that creates it.
+     *
+     * @param lifetime the time until the token expires, or null if it never expires
      */
     private static AclOp<?> create(AclToken wanted, @Nullable Duration lifetime) {
         PolicyTemplates.check(wanted.grants());
@@ -239,7 +246,7 @@ public final class AclRequestParser {
                 lifetime == null ? 0 : Math.max(1, lifetime.toMillis()));
     }
 
-    /** From now on; null when it does not expire. */
+    /** Returns the time from now until the token expires, or null if it never expires. */
     private static @Nullable Duration lifetime(AclToken token, Duration given) {
         if (token.expirationTime().isEmpty()) {
             return given.isZero() ? null : given;
@@ -329,7 +336,7 @@ public final class AclRequestParser {
         return () -> new AclOp.DeleteRole(request.name());
     }
 
-    /** The one in the path, or another for what is created. */
+    /** Returns the ID in the path, or a random ID for a new object. */
     private static String idOf(ServerRequest request) {
         return request.name().isEmpty() ? UUID.randomUUID().toString() : request.name();
     }

@@ -21,13 +21,13 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** The tables of tokens, policies and roles. Each has the scope of its name. */
+/** The tables of tokens, policies and roles. The index key of each table is its name. */
 @Deterministic
 public final class AclTables {
-    /** The policy that grants everything. */
+    /** The ID of the built-in global-management policy, which grants every permission. */
     public static final String MANAGEMENT = "00000000-0000-0000-0000-000000000001";
 
-    /** The policy that lets everything be read. Its rules can't be changed. */
+    /** The built-in policy that grants read access to everything. Its rules cannot be changed. */
     public static final AclPolicy READ_ONLY =
             AclPolicy.of(
                     "00000000-0000-0000-0000-000000000002",
@@ -35,7 +35,7 @@ public final class AclTables {
                     "Builtin Policy that grants unlimited read-only access to all components",
                     text(Rule.everywhere(AccessLevel.READ)));
 
-    /** Its index is that of the last bootstrap; without one there is none yet. */
+    /** The index key that records the last ACL bootstrap. Its index is 0 before the first one. */
     static final String BOOTSTRAP = "acl-bootstrap";
 
     private static final TableDef.SecondaryIndex<StoredToken> BY_SECRET =
@@ -73,7 +73,7 @@ public final class AclTables {
                             List.of(new TableDef.SecondaryIndex<>(AclRole::name)))
                     .carriedBy((row, here, into) -> changed(row, into), "acl-roles");
 
-    /** The tokens of agents by the node that is bound to them. */
+    /** The node tokens of agents, keyed by lowercase node name. */
     public static final TableDef<NodeToken> NODES =
             TableDef.of("acl-nodes", NodeToken.class, row -> Keys.fold(row.node()), List.of());
 
@@ -94,7 +94,7 @@ public final class AclTables {
         return rules.stream().map(Rule::toString).collect(Collectors.joining("\n"));
     }
 
-    /** The token of a secret that has not expired, or null. */
+    /** Returns the unexpired token with the secret, or null if there is none. */
     static @Nullable AclToken bySecret(StateView state, String secret) {
         return state.table(TOKENS).group(BY_SECRET, digest(secret)).values().stream()
                 .filter(row -> !row.isExpired(state.time()))
@@ -103,13 +103,15 @@ public final class AclTables {
                 .orElse(null);
     }
 
-    /** The digest of the token that a node is bound to; null while it is bound to none. */
+    /**
+     * Returns the digest of the token that a node is bound to, or null if the node is not bound.
+     */
     public static @Nullable String boundTo(StateView state, String node) {
         NodeToken bound = state.get(NODES, Keys.fold(node));
         return bound == null ? null : bound.digest();
     }
 
-    /** The token of requests without one. */
+    /** Returns the anonymous token, which applies to requests without a token. */
     static AclToken anonymous(StateView state) {
         StoredToken row = state.get(TOKENS, Authorizer.ANONYMOUS);
         return row == null ? newAnonymous("") : row.token();
@@ -130,7 +132,7 @@ public final class AclTables {
                 accessorId, secretId, description, List.of(), grants, false, "", created, "", 0, 0);
     }
 
-    /** The token of an AccessorID that has not expired. */
+    /** Returns the unexpired token with the lowercase AccessorID, or null if there is none. */
     static @Nullable AclToken token(StateView state, String accessorId) {
         StoredToken row = state.get(TOKENS, accessorId);
         return row == null || row.isExpired(state.time()) ? null : row.token();
@@ -143,7 +145,7 @@ public final class AclTables {
                 .toList();
     }
 
-    /** AccessorIDs of the tokens that expire at or before {@code time}. */
+    /** Returns the lowercase AccessorIDs of the tokens that expire at or before {@code time}. */
     public static List<String> due(StateView state, long time) {
         return state.table(TOKENS).rows().values().stream()
                 .filter(row -> row.isExpired(time))
@@ -158,7 +160,7 @@ public final class AclTables {
                 .min();
     }
 
-    /** Whether {@link AclOp.Initialize} would change anything. */
+    /** Returns whether all objects that {@link AclOp.Initialize} creates already exist. */
     public static boolean hasBegun(StateView state, String managementSecret) {
         return state.get(POLICIES, MANAGEMENT) != null
                 && state.get(TOKENS, Authorizer.ANONYMOUS) != null
@@ -177,9 +179,9 @@ public final class AclTables {
     }
 
     /**
-     * Puts a token in the place of the one with its AccessorID.
+     * Stores a token, replacing any token with the same AccessorID, and returns it as stored.
      *
-     * @param deadline as it is stored
+     * @param deadline the expiration time; see {@link StoredToken#deadline}
      */
     public static AclToken put(Tx tx, AclToken token, long deadline) {
         StoredToken before = tx.get(TOKENS, key(token));
@@ -189,7 +191,10 @@ public final class AclTables {
         return stored;
     }
 
-    /** What is read of these tables has changed, and with it what tokens allow. */
+    /**
+     * Advances the indexes of the tables and the overall ACL index, which invalidates resolved
+     * tokens.
+     */
     static void moved(Tx tx, TableDef<?>... tables) {
         for (TableDef<?> table : tables) {
             tx.bumpIndex(table.name());
@@ -197,14 +202,14 @@ public final class AclTables {
         tx.bumpIndex(TokenResolver.SCOPE);
     }
 
-    /** A management token exists: there may be no bootstrap without the reset file. */
+    /** Records that a management token exists, so that a bootstrap requires the reset file. */
     public static void markBootstrapped(Tx tx) {
         if (tx.index(BOOTSTRAP) == 0) {
             tx.bumpIndex(BOOTSTRAP);
         }
     }
 
-    /** The node was removed: its name is free for another agent. */
+    /** Removes the token binding of a deregistered node, so that another agent can use its name. */
     public static void release(Tx tx, String node) {
         tx.delete(NODES, Keys.fold(node));
     }

@@ -3,9 +3,9 @@ package registry.server.acl;
 import registry.server.state.Deterministic;
 
 /**
- * The token that a node's agent has made itself, as the cluster has come to know it first.
+ * The binding of a node to the first self-generated token that its agent announced.
  *
- * @param digest of its secret, see {@link StateTokenResolver#digest}
+ * @param digest the digest of the token's secret; see {@link StateTokenResolver#digest}
  */
 @Deterministic
 public record NodeToken(String node, String digest) {}

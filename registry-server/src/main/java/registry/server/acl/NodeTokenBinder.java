@@ -15,8 +15,8 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * Binds each node to the first token that its agent announces in gossip. Another one gives no
- * rights until the node has been removed from the catalogue.
+ * The leader task that binds each node to the first token that its agent announces in gossip. Any
+ * other token is treated as the anonymous token until the node is removed from the catalog.
  */
 public final class NodeTokenBinder {
     private static final Logger log = LoggerFactory.getLogger(NodeTokenBinder.class);
@@ -26,7 +26,10 @@ public final class NodeTokenBinder {
     private final Proposer proposer;
     private final MembershipView members;
 
-    /** The mismatched tokens that were logged. A member can announce any number of digests. */
+    /**
+     * The mismatched tokens that have been logged. Bounded, because a member can announce any
+     * number of digests.
+     */
     private final BoundedCache<NodeToken, Boolean> logged = new BoundedCache<>(1 << 20);
 
     public NodeTokenBinder(StateStore store, Proposer proposer, MembershipView members) {
@@ -39,7 +42,7 @@ public final class NodeTokenBinder {
         State state = store.current();
         for (MembershipView.Peer member : members.all()) {
             String digest = member.facts().get(StateTokenResolver.NODE_FACT);
-            // An agent that starts announces it a moment later.
+            // The digest can be missing, because an agent announces it shortly after it starts.
             if (digest != null
                     && member.state() == MembershipView.State.ALIVE
                     && isKnown(state, member)) {
@@ -49,7 +52,10 @@ public final class NodeTokenBinder {
         return INTERVAL;
     }
 
-    /** Another agent may claim the name of a node that lives. */
+    /**
+     * Returns whether the catalog has a node with the member's name and ID. The ID is compared
+     * because another agent may claim the name of a live node.
+     */
     private static boolean isKnown(State state, MembershipView.Peer member) {
         Node node = CatalogTable.node(state, member.name());
         return node != null && !node.id().isEmpty() && node.id().equals(Keys.fold(member.id()));
@@ -64,8 +70,9 @@ public final class NodeTokenBinder {
                     true,
                     Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
-                    "agent has the rights of the anonymous token, its node is bound to another secret;"
-                            + " if the machine was installed anew, deregister the node: node={}",
+                    "agent is limited to anonymous permissions because its node is bound to"
+                            + " another secret; if the host was reinstalled, deregister the node: "
+                            + "node={}",
                     announced.node());
         }
     }

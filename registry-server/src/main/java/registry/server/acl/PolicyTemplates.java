@@ -16,7 +16,10 @@ import registry.rpc.acl.AccessLevel;
 import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
-/** The rules that identities and templated policies stand for. Source: Consul's documentation */
+/**
+ * The ACL rules of service identities, node identities and templated policies. Source: Consul's
+ * documentation
+ */
 public final class PolicyTemplates {
     private static final Rule SERVICES = all(Resource.SERVICE, AccessLevel.READ);
     private static final Rule NODES = all(Resource.NODE, AccessLevel.READ);
@@ -24,7 +27,7 @@ public final class PolicyTemplates {
     private static final String SERVICE = "builtin/service";
     private static final String NODE = "builtin/node";
 
-    /** What the templates with a variable can be filled with. */
+    /** The valid values of a template's name variable. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
 
     private static final Map<String, List<Rule>> FIXED =
@@ -45,9 +48,9 @@ public final class PolicyTemplates {
                             all(Resource.KEY, AccessLevel.READ)));
 
     /**
-     * A template as the API shows it.
+     * A policy template as the API returns it.
      *
-     * @param schema of its variables, as JSON; empty when it has none
+     * @param schema the JSON schema of its variables, or empty if it has none
      */
     public record Template(String templateName, String schema, String template) {}
 
@@ -72,7 +75,10 @@ public final class PolicyTemplates {
     }
 
     /**
-     * @throws ApiException REFUSED for an identity or a template that no rules can be made of
+     * Validates the identities and templated policies of a token or role.
+     *
+     * @throws ApiException if a name is missing or invalid, a node identity has no datacenter, or a
+     *     template is unknown
      */
     static void check(AclGrants grants) {
         for (ServiceIdentity identity : grants.serviceIdentities()) {
@@ -125,8 +131,10 @@ public final class PolicyTemplates {
     }
 
     /**
-     * @param template one that exists
-     * @param name what it is filled with; empty when it needs none
+     * Renders the rules of a template.
+     *
+     * @param template the name of an existing template
+     * @param name the value of the name variable, or empty if the template has none
      */
     private static String rules(String template, String name) {
         Stream<Rule> rules =

@@ -6,13 +6,15 @@ import registry.rpc.Datacenters;
 import registry.rpc.ServerClient;
 
 /**
- * The datacenter whose tokens, policies and roles count here too.
+ * The datacenter from which this datacenter replicates tokens, policies and roles.
  *
- * @param secret of the token that may read them; empty while there is none
+ * @param secret supplies the secret of the replication token, or an empty string if none is set
  */
 public record PrimaryDatacenter(String name, Datacenters datacenters, Supplier<String> secret) {
     /**
-     * @throws ApiException UNREACHABLE while none of its servers was found
+     * Returns a client for the servers of the primary datacenter.
+     *
+     * @throws ApiException of kind {@code UNREACHABLE} if none of its servers has been discovered
      */
     ServerClient servers() {
         try {

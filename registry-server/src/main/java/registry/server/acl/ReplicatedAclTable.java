@@ -19,18 +19,20 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Which tokens, policies and roles are copies of the primary datacenter's. All others belong to
- * this datacenter, also copies that were changed here while it had no primary: they are changed
- * here, and no copy takes their place.
+ * The table that records which tokens, policies and roles are replicas from the primary datacenter.
+ * All other objects are <em>local</em>, including replicas that were modified while this datacenter
+ * had no primary. Local objects are updated in this datacenter, and replication does not overwrite
+ * them with different content.
  */
 @Deterministic
 public final class ReplicatedAclTable {
     /**
-     * A copied object.
+     * The record of one replicated object.
      *
-     * @param key the name of its table, a slash, and its ID
-     * @param source its hash in the primary datacenter
-     * @param cluster as {@link AclReplicationPayload#cluster}
+     * @param key the name of the object's table, a slash, and the object's ID
+     * @param source the object's hash in the primary datacenter
+     * @param stored the object's hash when it was stored here, used to detect local modifications
+     * @param cluster the identity of the source cluster; see {@link AclReplicationPayload#cluster}
      */
     record Copied(String key, String source, String stored, String cluster) {}
 
@@ -52,27 +54,27 @@ public final class ReplicatedAclTable {
         };
     }
 
-    /** Whether there is an object that belongs to this datacenter. */
+    /** Returns whether the object exists and is local. */
     static boolean isOwn(StateView state, TableDef<?> table, String id) {
         String hash = hash(state.get(table, id));
         Copied copy = state.get(COPIES, key(table, id));
         return hash != null && (copy == null || !copy.stored().equals(hash));
     }
 
-    /** Whether there are copies, and all of them are of other clusters. */
+    /** Returns whether replicas exist and none of them came from {@code cluster}. */
     static boolean isStranger(StateView state, String cluster) {
         var copies = state.table(COPIES).rows().values();
         return !copies.isEmpty()
                 && copies.stream().noneMatch(copy -> copy.cluster().equals(cluster));
     }
 
-    /** The object is a copy now. */
+    /** Records that an object that was just stored is a replica. */
     static void note(Tx tx, TableDef<?> table, String id, String source, String cluster) {
         String stored = Objects.requireNonNull(hash(tx.get(table, id)));
         tx.put(COPIES, new Copied(key(table, id), source, stored, cluster));
     }
 
-    /** Removes a copy, unless it belongs to this datacenter by now. */
+    /** Deletes the record of a replica, and the object itself unless it has become local. */
     static void remove(Tx tx, String key) {
         for (TableDef<?> table : List.of(AclTables.TOKENS, AclTables.ROLES, AclTables.POLICIES)) {
             String id = key.substring(key.indexOf('/') + 1);
@@ -83,9 +85,9 @@ public final class ReplicatedAclTable {
         tx.delete(COPIES, key);
     }
 
-    /** What is missing here of what the primary datacenter has, and what is too much. */
+    /** The changes that bring the replicas in line with the primary datacenter. */
     static final class Difference {
-        /** In one command, which is far smaller than the log allows. */
+        /** The limit per command, which keeps a command far below the maximum Raft entry size. */
         private static final int MOST_TOKENS = 5_000;
 
         private final StateView here;
@@ -129,10 +131,12 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Whether an object has to be copied. One with a link to what can't be copied is not copied
-         * either: a policy that is missing may be one that denies.
+         * Returns whether an object must be replicated, and records a conflict if it cannot be. An
+         * object that links to a conflicting object is skipped too, because the missing policy may
+         * contain deny rules.
          *
-         * @param name or digest of the secret, by which the table is grouped
+         * @param name the value in the table's first secondary index: the name, or the digest of a
+         *     token's secret
          */
         private <R> boolean isMissing(
                 TableDef<R> table, R row, String name, String title, List<AclGrants.Link> links) {
@@ -159,12 +163,15 @@ public final class ReplicatedAclTable {
             conflicts.add(
                     title
                             + (isIncomplete
-                                    ? ": a policy or role of it is not copied"
-                                    : ": this datacenter has another one"));
+                                    ? ": one of its policies or roles was not replicated"
+                                    : ": conflicts with a local object"));
             return false;
         }
 
-        /** The anonymous token is there from the start. */
+        /**
+         * Returns whether the ID is that of the anonymous token and that token has no grants. Every
+         * datacenter creates it, so it conflicts only after it has been modified.
+         */
         private boolean isUnused(String id) {
             return id.equals(Authorizer.ANONYMOUS)
                     && AclTables.anonymous(here).grants().equals(AclGrants.NONE)
@@ -175,7 +182,10 @@ public final class ReplicatedAclTable {
             return conflicts;
         }
 
-        /** A command that makes up for the difference or a part of it; null when there is none. */
+        /**
+         * Returns a command that applies all or part of the difference, or null if there is no
+         * difference.
+         */
         AclOp.@Nullable Copy op() {
             List<String> gone =
                     here.table(COPIES).rows().keySet().stream()

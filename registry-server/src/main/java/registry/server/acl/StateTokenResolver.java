@@ -20,9 +20,12 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
-/** Finds what tokens may do in the replicated state. Used by any thread. */
+/**
+ * A resolver of token secrets to permissions, based on the replicated state. This class is
+ * thread-safe.
+ */
 public final class StateTokenResolver implements TokenResolver {
-    /** The digest of the token of a member's node, among its facts in gossip. */
+    /** The name of the gossip fact in which a member announces the digest of its node token. */
     public static final String NODE_FACT = "node_token";
 
     private static final int MOST_CALLERS = 10_000;
@@ -32,10 +35,12 @@ public final class StateTokenResolver implements TokenResolver {
     private final Function<String, List<Claim>> nodes;
 
     /**
-     * What was found since the last change of any token, policy or role.
+     * The resolution results that are valid at one ACL index.
      *
-     * @param callers by the secrets of stored tokens; who else is known changes with the nodes
-     * @param rules by what they are made of: tokens with the same policies share them
+     * @param callers the authorizers by secret. Only stored tokens are cached, because node tokens
+     *     depend on gossip and the catalog.
+     * @param rules the compiled rules by their source, so that tokens with the same policies share
+     *     them
      */
     private record CachedToken(
             long index,
@@ -52,8 +57,10 @@ public final class StateTokenResolver implements TokenResolver {
     private volatile CachedToken known = new CachedToken(-1, Map.of(), Map.of());
 
     /**
-     * @param defaultPolicy decides what no rule is about
-     * @param nodes finds the members that announce the digest of a secret in gossip
+     * Creates a resolver.
+     *
+     * @param defaultPolicy the policy that applies when no rule matches
+     * @param nodes returns the members that announce a given secret digest in gossip
      */
     public StateTokenResolver(
             String datacenter, DefaultPolicy defaultPolicy, Function<String, List<Claim>> nodes) {
@@ -73,7 +80,8 @@ public final class StateTokenResolver implements TokenResolver {
         Authorizer caller = now.callers.get(secret);
         if (caller == null) {
             AclToken token = token(state, secret);
-            // Without the accessor tokens with the same policies share their rules.
+            // Omit the accessor ID unless warnings need it, so that tokens with the same policies
+            // share their compiled rules.
             String accessor = defaultPolicy == DefaultPolicy.WARN ? token.accessorId() : "";
             CompiledPolicy rules =
                     now.rules.computeIfAbsent(
@@ -87,9 +95,10 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * What a secret's token is given.
+     * Returns the rules and expiration time of the token with the given secret.
      *
-     * @throws ApiException as {@link #resolve}
+     * @throws ApiException of kind {@code FORBIDDEN} if the token is unknown or expired, unless the
+     *     default policy is {@code warn}
      */
     ResolvedToken grant(State state, String secret) {
         AclToken token = token(state, secret);
@@ -107,7 +116,7 @@ public final class StateTokenResolver implements TokenResolver {
             token = claims.isEmpty() ? null : ofAgent(state, claims, digest);
         }
         if (token == null && defaultPolicy == DefaultPolicy.WARN) {
-            // Clients may send what nobody looked at while access control was off.
+            // Clients may still send invalid tokens that went unnoticed while ACLs were disabled.
             token = AclTables.newToken(Authorizer.UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
         }
         if (token == null) {
@@ -130,7 +139,8 @@ public final class StateTokenResolver implements TokenResolver {
         if (identities.isEmpty()) {
             return AclTables.anonymous(state);
         }
-        // Its rule lets the node read services, and so would take the right to register them.
+        // A node identity has a read rule for all services, which would override the default
+        // policy "allow" and prevent the node from registering services.
         var grants =
                 defaultPolicy == DefaultPolicy.ALLOW
                         ? AclGrants.NONE
@@ -149,8 +159,8 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * What a secret is found by, and what an agent announces of it: how long a search takes says
-     * nothing about the secrets there are.
+     * Returns the digest of a secret. Tokens are looked up by digest so that lookup time reveals
+     * nothing about stored secrets. Agents announce the same digest in gossip.
      */
     public static String digest(String secret) {
         return AclTables.digest(secret);
@@ -163,8 +173,8 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * All policies that count here: the token's own, those of its roles, and those that identities
-     * stand for, which have no ID.
+     * Returns the token's policies that apply in this datacenter: its direct policies, those of its
+     * roles, and the synthetic policies of identities and templates, which have no ID.
      */
     List<AclPolicy> policies(State state, AclToken token) {
         var policies = new ArrayList<AclPolicy>();

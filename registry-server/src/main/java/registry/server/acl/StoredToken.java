@@ -4,9 +4,10 @@ import registry.api.AclToken;
 import registry.server.state.Deterministic;
 
 /**
- * A token and until when it is valid.
+ * A token with its expiration deadline.
  *
- * @param deadline as {@link registry.server.state.State#time}; 0 when it does not expire
+ * @param deadline the expiration time on the clock of {@link registry.server.state.State#time}, or
+ *     0 if the token never expires
  */
 @Deterministic
 public record StoredToken(AclToken token, long deadline) {

@@ -1,4 +1,4 @@
-/** Tokens, policies and roles of access control. */
+/** ACL tokens, policies and roles, and their replication between datacenters. */
 @NullMarked
 package registry.server.acl;
 

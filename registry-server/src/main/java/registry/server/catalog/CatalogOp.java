@@ -6,21 +6,21 @@ import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.Tx;
 
-/** What changes the catalogue. */
+/** A command that changes the catalog. */
 public sealed interface CatalogOp extends Op<Boolean> {
     /**
-     * Registers a node, and optionally a service and checks.
+     * A command that registers a node, and optionally a service and checks.
      *
      * @param byAgent whether the node's own agent sent the registration. A node that an agent
-     *     creates gets a serfHealth check, so that the leader monitors it even if gossip does not
-     *     know it.
+     *     creates gets a serfHealth check, so that the leader monitors it even if it is not a
+     *     gossip member.
      */
     record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
         public Register(CatalogRegistration registration) {
             this(registration, false);
         }
 
-        /** Returns whether this op would create the node of an agent in {@code state}. */
+        /** Returns whether this command would create the node of an agent in {@code state}. */
         public boolean createsAgentNode(StateView state) {
             return byAgent
                     && !registration.id().isEmpty()
@@ -39,8 +39,8 @@ public sealed interface CatalogOp extends Op<Boolean> {
     }
 
     /**
-     * Removes a node with its services and checks, an instance with its checks, or a check.
-     * Removing an unknown one succeeds.
+     * A command that removes a node with its services and checks, an instance with its checks, or a
+     * single check. It succeeds even if the target does not exist.
      */
     record Deregister(CatalogDeregistration target) implements CatalogOp {
         @Override
@@ -50,7 +50,7 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
     }
 
-    /** Adds a leader election to the health history. */
+    /** A command that adds a leader election to the health history. */
     record RecordElection(String node, long term) implements CatalogOp {
         @Override
         public Boolean apply(Tx tx) {

@@ -15,15 +15,16 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The rights that changes of the catalogue need. Each method throws FORBIDDEN when the caller lacks
- * one. Source: Consul's ACL documentation
+ * The permission checks for catalog operations. Each check throws an exception of kind {@code
+ * FORBIDDEN} if the caller lacks a permission. Source: Consul's ACL documentation
  */
 public final class CatalogPermissions {
     private CatalogPermissions() {}
 
     /**
-     * The node's right for a node that is new or changes, and for checks of the node; the services'
-     * right for the instance and its checks, under their present and their future name.
+     * Authorizes a registration. It needs {@code node:write} for a new or changed node and for node
+     * checks, and {@code service:write} for an instance and its checks, under both the current and
+     * the new service name.
      */
     static void register(State state, Authorizer caller, CatalogRegistration r) {
         Node node = CatalogTable.node(state, r.node());
@@ -57,7 +58,10 @@ public final class CatalogPermissions {
         return Objects.equals(one == null ? Map.of() : one, other == null ? Map.of() : other);
     }
 
-    /** A node that has the id under another name is removed, so that takes its right too. */
+    /**
+     * Authorizes writing a node. If another node has the same ID, the write removes that node, so
+     * it needs {@code node:write} on that node too.
+     */
     public static void putNode(State state, Authorizer caller, String id, String name) {
         writeNode(state, caller, name);
         Node holder = id.isEmpty() ? null : CatalogTable.nodeById(state, id);
@@ -83,7 +87,10 @@ public final class CatalogPermissions {
     }
 
     /**
-     * @param future the name of the check's service, when that is registered by the same request
+     * Authorizes writing a check, and replacing any existing check with the same ID.
+     *
+     * @param newServiceName the name of the check's service if the same request registers that
+     *     service, or else null
      */
     public static void putCheck(
             State state,
@@ -103,7 +110,10 @@ public final class CatalogPermissions {
         }
     }
 
-    /** The right of an instance, or of the node itself when the id is empty or unknown. */
+    /**
+     * Requires write permission on the instance, or on the node if the service ID is empty or
+     * unknown.
+     */
     private static void writeBound(State state, Authorizer caller, String node, String serviceId) {
         Instance instance =
                 serviceId.isEmpty() ? null : CatalogTable.instance(state, node, serviceId);
@@ -121,7 +131,10 @@ public final class CatalogPermissions {
     }
 
     /**
-     * @param asked how the request names the node
+     * Requires read permission on a node.
+     *
+     * @param requestedName the name or ID by which the request refers to the node, for the error
+     *     message
      */
     public static void readNode(State state, Authorizer caller, String name, String asked) {
         caller.require(Permission.read(Resource.NODE, CatalogTable.spelled(state, name)), asked);
@@ -131,7 +144,10 @@ public final class CatalogPermissions {
         caller.require(Permission.write(Resource.NODE, CatalogTable.spelled(state, name)), name);
     }
 
-    /** Instances whose names differ only in case are one service, which needs the right of each. */
+    /**
+     * Requires write permission on every registered spelling of a service name, because names that
+     * differ only in case are one service.
+     */
     private static void writeService(State state, Authorizer caller, String name) {
         caller.require(Permission.write(Resource.SERVICE, name));
         for (Instance instance : CatalogTable.instancesOf(state, name)) {
@@ -143,7 +159,8 @@ public final class CatalogPermissions {
     }
 
     /**
-     * The node's right suffices for all that is on it; an agent removes what it has no token of.
+     * Authorizes a deregistration. {@code node:write} is sufficient for everything on the node, so
+     * that an agent can remove services whose tokens it does not have.
      */
     public static void deregister(State state, Authorizer caller, CatalogDeregistration target) {
         String serviceId = target.serviceId();

@@ -13,7 +13,10 @@ import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
-/** Nodes, instances and checks: their tables, and what is read of them. */
+/**
+ * The tables of nodes, service instances and checks, and their lookups. Lookups by name or ID
+ * ignore case.
+ */
 @Deterministic
 public final class CatalogTable {
     static final TableDef.SecondaryIndex<Node> BY_ID =
@@ -43,7 +46,7 @@ public final class CatalogTable {
                             IndexKeys.SERVICES,
                             IndexKeys.EXTINCTION);
 
-    /** Checks by what they are bound to; those of a node itself have an empty service id. */
+    /** The index of checks by node and service ID. Node checks have an empty service ID. */
     static final TableDef.SecondaryIndex<HealthCheck> BY_INSTANCE =
             new TableDef.SecondaryIndex<>(
                     check -> Keys.join(Keys.fold(check.node()), Keys.fold(check.serviceId())));
@@ -68,18 +71,21 @@ public final class CatalogTable {
         return state.get(NODES, Keys.fold(name));
     }
 
-    /** Nodes are found by their name in any case, rules are not: the stored name counts. */
+    /**
+     * Returns the node's name in its stored case, or the argument if the node is unknown. Node
+     * lookups ignore case but ACL rules do not, so rules are matched against the stored name.
+     */
     public static String spelled(StateView state, String node) {
         Node known = node(state, node);
         return known == null ? node : known.node();
     }
 
-    /** The node of an instance, which no state lacks. */
+    /** Returns the node of an instance, which always exists. */
     public static Node nodeOf(StateView state, Instance instance) {
         return Objects.requireNonNull(state.get(NODES, instance.node()), instance.node());
     }
 
-    /** The node of that whole id, in any case. */
+    /** Returns the node with the full ID, ignoring case, or null if there is none. */
     public static @Nullable Node nodeById(StateView state, String id) {
         return state.table(NODES).group(BY_ID, Keys.fold(id)).values().stream()
                 .findFirst()
@@ -113,7 +119,7 @@ public final class CatalogTable {
         return state.table(INSTANCES).group(BY_NAME, Keys.fold(service)).values();
     }
 
-    /** A node's own checks and those of its instances, by id. */
+    /** Returns the checks of a node and of its instances, sorted by check ID. */
     public static List<HealthCheck> checksOn(StateView state, String node) {
         return state.table(CHECKS).below(Keys.join(Keys.fold(node), ""));
     }
@@ -123,9 +129,9 @@ public final class CatalogTable {
     }
 
     /**
-     * The checks of a node itself.
+     * Returns the checks of a node that are not bound to a service.
      *
-     * @param node its key
+     * @param node the lowercase node name
      */
     public static Collection<HealthCheck> nodeChecks(StateView state, String node) {
         return state.table(CHECKS).group(BY_INSTANCE, Keys.join(node, "")).values();
@@ -135,7 +141,7 @@ public final class CatalogTable {
         return state.table(CHECKS).group(BY_INSTANCE, instance.key()).values();
     }
 
-    /** An instance with its node and the checks that count for it, those of the node first. */
+    /** Returns an instance with its node and all checks that affect it, node checks first. */
     public static ServiceEntry entry(StateView state, Instance instance) {
         var checks = new ArrayList<>(nodeChecks(state, instance.node()));
         checks.addAll(ownChecks(state, instance));

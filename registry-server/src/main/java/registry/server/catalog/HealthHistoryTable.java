@@ -13,10 +13,13 @@ import registry.server.state.Keys;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** The last changes in the health of the cluster, in the order of the log. */
+/** The table of the most recent health changes in the cluster, in Raft log order. */
 @Deterministic
 public final class HealthHistoryTable {
-    /** As many as the agent of a check keeps: one that flaps does not displace the others. */
+    /**
+     * The limit per check, so that a flapping check does not evict the history of the others.
+     * Agents keep the same number.
+     */
     static final int MAX_PER_CHECK = 100;
 
     static final int MAX = 20_000;
@@ -41,10 +44,11 @@ public final class HealthHistoryTable {
     private HealthHistoryTable() {}
 
     /**
-     * A check has been put.
+     * Records the status change of a check that was written, if there is one. A new check is
+     * recorded only if it is serfHealth (a node joined), or if it is not passing and gives a
+     * reason.
      *
-     * @param before null when it was not there; then only what is wrong from its beginning, and a
-     *     node that joins, is a change
+     * @param before the previous version of the check, or null if it is new
      */
     static void checkPut(Tx tx, @Nullable HealthCheck before, HealthCheck check) {
         boolean news =
@@ -59,7 +63,9 @@ public final class HealthHistoryTable {
         }
     }
 
-    /** A check was removed, and not with its service. */
+    /**
+     * Records the removal of a check. Not called for checks that are removed with their service.
+     */
     static void checkGone(Tx tx, HealthCheck check) {
         add(tx, tx.wallClock(), check, check.status(), "", "");
     }
@@ -72,7 +78,7 @@ public final class HealthHistoryTable {
         add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", "");
     }
 
-    /** An instance as a check without an ID. */
+    /** Represents an instance as a check without a check ID. */
     private static HealthCheck instance(String node, NodeService service) {
         return HealthCheck.of(check -> {
             check.node = node;
@@ -95,7 +101,7 @@ public final class HealthHistoryTable {
     private static void add(
             Tx tx, @Nullable Instant time, HealthCheck of, String from, String to, String output) {
         if (time == null) {
-            // An import, see Tx.wallClock.
+            // Imports have no wall-clock time and are not recorded; see Tx.wallClock.
             return;
         }
         int namesLength =
@@ -136,7 +142,10 @@ public final class HealthHistoryTable {
         tx.bumpIndex(IndexKeys.HISTORY);
     }
 
-    /** The index of the command and the number of the change in it, in hexadecimal digits. */
+    /**
+     * Returns the next ID: the command's Raft index and a sequence number within the command, both
+     * in hexadecimal.
+     */
     private static String nextId(Tx tx) {
         String prefix = HEX.toHexDigits(tx.index(), INDEX_DIGITS) + "-";
         var all = tx.table(CHANGES).rows();

@@ -4,8 +4,8 @@ import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 
 /**
- * What of the catalogue has an index or is watched on its own. Scopes with a name take it in any
- * case and end it, so that {@code web} is no prefix of {@code web-2}.
+ * The keys of the catalog's indexes and watches. Keys that contain a name ignore its case and end
+ * with a terminator, so that {@code web} is not a prefix of {@code web-2}.
  */
 @Deterministic
 public final class IndexKeys {
@@ -16,23 +16,24 @@ public final class IndexKeys {
     public static final String HISTORY = "health-history";
 
     /**
-     * Index of the last time any service name lost its last instance: what absent services report.
+     * The key of the last index at which any service lost its last instance. Services without
+     * instances report this index.
      */
     public static final String EXTINCTION = "extinction";
 
     private IndexKeys() {}
 
     /**
-     * Exists for an imported node with serfHealth until its agent registers it. Until then its rows
-     * are kept.
+     * Returns the key that marks an imported node with a serfHealth check until its agent registers
+     * it. The node's rows are kept while the marker exists.
      */
     public static String awaited(String node) {
         return "awaited/" + Keys.fold(node) + Keys.END;
     }
 
     /**
-     * The index at which a check of an instance last stopped failing, because it passed or was
-     * removed.
+     * Returns the key of the index at which a check of an instance last stopped failing, because it
+     * passed or was removed.
      *
      * @param serviceId empty for the checks of the node itself
      */
@@ -40,27 +41,33 @@ public final class IndexKeys {
         return "recovered/" + Keys.join(Keys.fold(node), Keys.fold(serviceId)) + Keys.END;
     }
 
-    /** Index of a service: its instances, their nodes, and the checks of both. */
+    /**
+     * Returns the index key of a service, which covers its instances, their nodes, and the checks
+     * of both.
+     */
     public static String service(String name) {
         return "service/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Watched only: the instances of a service and their nodes, without checks. */
+    /**
+     * Returns the watch key for the instances of a service and their nodes, excluding checks. It
+     * has no index.
+     */
     public static String instances(String name) {
         return "instances/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Watched only: a node and its instances. */
+    /** Returns the watch key for a node and its instances. It has no index. */
     public static String node(String name) {
         return "node/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Watched only: the checks of a node and of its instances. */
+    /** Returns the watch key for the checks of a node and of its instances. It has no index. */
     public static String nodeChecks(String name) {
         return "node-checks/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Watched only: the checks bound to a service's instances. */
+    /** Returns the watch key for the checks bound to a service's instances. It has no index. */
     public static String serviceChecks(String name) {
         return "service-checks/" + Keys.fold(name) + Keys.END;
     }

@@ -5,9 +5,9 @@ import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 
 /**
- * A service instance in the catalogue.
+ * A service instance in the catalog.
  *
- * @param node key of the node that carries it: the name in lower case
+ * @param node the lowercase name of the instance's node
  */
 @Deterministic
 public record Instance(String node, NodeService service) {

@@ -14,8 +14,9 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * What {@code tag} and {@code node-meta} ask for: every tag, in any case, and every pair, exactly.
- * Without either it selects all. With {@code near} the rows of that node come first.
+ * The {@code tag}, {@code node-meta} and {@code near} parameters of a query. A row must match every
+ * tag (ignoring case) and every metadata pair (exactly). The rows of the node named by {@code near}
+ * are sorted first.
  */
 public record InstanceSelector(
         List<String> tags, List<Map.Entry<String, String>> nodeMeta, String near) {
@@ -33,12 +34,15 @@ public record InstanceSelector(
                 selector(request, "tag"), pairs, near.isEmpty() ? "" : near.getFirst());
     }
 
-    /** As in Consul, each route supports a subset of the selectors and ignores the others. */
+    /**
+     * Returns the values of a parameter, or an empty list if the route does not support it. As in
+     * Consul, each route supports a subset of the selectors and ignores the others.
+     */
     private static List<String> selector(ServerRequest request, String param) {
         return request.route().accepts(param) ? request.all(param) : List.of();
     }
 
-    /** Whether nodes make a difference. */
+    /** Returns whether the selection depends on node metadata. */
     public boolean byNode() {
         return !nodeMeta.isEmpty();
     }
@@ -53,9 +57,9 @@ public record InstanceSelector(
     }
 
     /**
-     * The rows of a node first, the others in their order.
+     * Moves the rows of one node to the front, and otherwise keeps the order.
      *
-     * @param near the node's name; empty for none
+     * @param near the node's name, or empty to leave the order unchanged
      */
     public static <R> Stream<R> nearFirst(String near, Stream<R> rows, Function<R, String> node) {
         String name = Keys.fold(near);

@@ -6,19 +6,19 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
-/** The limits of node and service metadata. Source: Consul 1.9.8 */
+/** The validator of node and service metadata. Source: Consul 1.9.8 */
 public final class MetadataValidator {
     private static final int MAX_PAIRS = 64;
     private static final int MAX_KEY = 128;
     private static final int MAX_VALUE = 512;
     private static final String RESERVED = "consul-";
 
-    /** With the dot, which Consul refuses: names of Java's properties have it. */
+    /** The valid keys. Unlike Consul, this allows dots, which are common in Java property names. */
     private static final Pattern KEY = Pattern.compile("[a-zA-Z0-9._-]+");
 
     private MetadataValidator() {}
 
-    /** What is wrong with metadata, if anything. */
+    /** Returns the first validation error, or empty if the metadata is valid or null. */
     public static Optional<String> fault(@Nullable Map<String, String> meta) {
         if (meta != null && meta.size() > MAX_PAIRS) {
             return Optional.of(
@@ -37,8 +37,10 @@ public final class MetadataValidator {
     }
 
     /**
-     * @param what begins the refusal
-     * @throws ApiException REFUSED
+     * Validates metadata.
+     *
+     * @param errorPrefix the start of the error message
+     * @throws ApiException if the metadata is invalid
      */
     static void check(String what, @Nullable Map<String, String> meta) {
         fault(meta)

@@ -15,10 +15,10 @@ import registry.api.NodeService;
 import registry.server.state.Keys;
 
 /**
- * The defaults and refusals of what is registered in the catalogue. Source: Consul 1.9.8
+ * The validator of catalog registrations, which also fills in defaults. Source: Consul 1.9.8
  *
- * @param datacenter what registrations without one get
- * @param typeOf as {@code ServerConfig#typeOf}
+ * @param datacenter the default for registrations that name no datacenter
+ * @param typeOf derives a check's type from its definition; see {@code ServerConfig#typeOf}
  */
 public record RegistrationValidator(
         String datacenter, Function<HealthCheckDefinition, String> typeOf) {
@@ -36,7 +36,7 @@ public record RegistrationValidator(
                 r.skipNodeUpdate());
     }
 
-    /** A node with its defaults, as a registration would have it. */
+    /** Validates a node and returns it with defaults filled in. */
     public Node complete(Node node) {
         checkNode(node.node(), node.id());
         return new Node(
@@ -63,7 +63,7 @@ public record RegistrationValidator(
         }
     }
 
-    /** An instance with its defaults. */
+    /** Validates a service instance and returns it with defaults filled in. */
     public NodeService complete(String node, NodeService s) {
         if (s.service().isEmpty()) {
             throw ApiException.rejected("Must provide service name with ID");
@@ -112,7 +112,7 @@ public record RegistrationValidator(
                 : since;
     }
 
-    /** A check with its defaults. */
+    /** Validates a check and returns it with defaults filled in. */
     public HealthCheck complete(String node, HealthCheck c) {
         if (!c.node().isEmpty() && !Keys.fold(c.node()).equals(Keys.fold(node))) {
             throw ApiException.rejected(

@@ -1,4 +1,4 @@
-/** Nodes, service instances and checks: what is registered where. */
+/** The catalog of nodes, service instances and health checks. */
 @NullMarked
 package registry.server.catalog;
 
