@@ -139,7 +139,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
 
     private @Nullable Object links(Object object, String member) {
         return Json.mapper()
-                .convertValue(AclObjects.shown(state, object).get(member), Object.class);
+                .convertValue(AclObjects.toResponseJson(state, object).get(member), Object.class);
     }
 
     /** First the node alone, then with each of its services and checks. */

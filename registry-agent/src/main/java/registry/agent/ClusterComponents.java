@@ -142,7 +142,7 @@ final class ClusterComponents {
             MembershipView members,
             Metrics metrics) {
         ServerConfig serverConfig =
-                config.ofServer(
+                config.serverConfig(
                         storage.directory.path(), storage.node.id(), storage.keyring.isStrict());
         return new Server(
                 serverConfig,

@@ -50,7 +50,7 @@ record ConfigReloader(
         reloaded.warnings().forEach(warning -> log.warn("{}", warning));
         reloaded.errors().forEach(error -> log.error("{}", error));
         AgentConfig next = reloaded.config();
-        List<String> restartKeys = loaded.changesForRestart(reloaded);
+        List<String> restartKeys = loaded.changesRequiringRestart(reloaded);
         // A new gossip key that has already been installed through the keyring API does not
         // require a restart.
         if (data.keyring.keys().contains(next.gossip().security().encrypt())) {

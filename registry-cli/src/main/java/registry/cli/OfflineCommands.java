@@ -77,10 +77,10 @@ final class OfflineCommands {
     private static void report(Flags flags, Terminal terminal) {
         ConfigLoader.Report report =
                 ConfigLoader.report(flags.arguments(), flags.get("config-format"));
-        printSection(terminal, "Rejected (the agent will not start):", report.refused());
+        printSection(terminal, "Rejected (the agent will not start):", report.rejected());
         printSection(terminal, "Ignored settings and other warnings:", report.warnings());
-        printSection(terminal, "Supported:", report.honoured());
-        if (!report.refused().isEmpty()) {
+        printSection(terminal, "Supported:", report.supported());
+        if (!report.rejected().isEmpty()) {
             throw new CommandException("");
         }
     }

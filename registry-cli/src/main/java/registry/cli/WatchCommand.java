@@ -27,7 +27,7 @@ final class WatchCommand {
             throw CommandException.usageError("Watch type must be specified");
         }
         var watch = new WatchDefinition(flags.get("type"), parameters(flags));
-        Optional<String> validationError = watch.fault();
+        Optional<String> validationError = watch.validate();
         if (validationError.isPresent()) {
             throw new CommandException(validationError.get());
         }

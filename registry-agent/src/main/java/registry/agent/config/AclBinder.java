@@ -16,7 +16,8 @@ record AclBinder(Settings settings, Settings acl) {
             List.of("extend-cache", "async-cache", "allow", "deny");
 
     Acl bind() {
-        boolean enabled = acl.flag("enabled") || !settings.text("acl_datacenter").isEmpty();
+        boolean enabled =
+                acl.getBoolean("enabled") || !settings.getString("acl_datacenter").isEmpty();
         String defaultPolicy = text("default_policy", "acl_default_policy");
         DefaultPolicy policy = DefaultPolicy.of(defaultPolicy).orElse(null);
         if (policy == null) {
@@ -25,26 +26,29 @@ record AclBinder(Settings settings, Settings acl) {
                             .formatted(defaultPolicy));
         }
         boolean keyListPolicy =
-                acl.flag("enable_key_list_policy") || settings.flag("acl_enable_key_list_policy");
-        Settings given = acl.section("tokens");
-        String management = given.text("initial_management", settings.text("acl_master_token"));
-        String asks =
+                acl.getBoolean("enable_key_list_policy")
+                        || settings.getBoolean("acl_enable_key_list_policy");
+        Settings tokenSettings = acl.section("tokens");
+        String management =
+                tokenSettings.getString(
+                        "initial_management", settings.getString("acl_master_token"));
+        String keyRequiringAcls =
                 policy != DefaultPolicy.ALLOW
                         ? "default_policy"
                         : keyListPolicy
                                 ? "enable_key_list_policy"
                                 : management.isEmpty() ? "" : "tokens.initial_management";
         throwIf(
-                !enabled && !acl.has("enabled") && !asks.isEmpty(),
+                !enabled && !acl.has("enabled") && !keyRequiringAcls.isEmpty(),
                 "acl.%s is set but ACLs are not enabled, so all requests would be "
                         + "allowed: set acl.enabled to true, or to false to run without ACLs",
-                asks);
+                keyRequiringAcls);
         String downPolicy = text("down_policy", "acl_down_policy");
         throwIf(!DOWN_POLICIES.contains(downPolicy), "invalid ACL down policy \"%s\"", downPolicy);
         Map<AgentTokenType, String> tokens = new EnumMap<>(AgentTokenType.class);
-        for (AgentTokenType use : AgentTokenType.values()) {
-            String token = given.text(use.toString());
-            tokens.put(use, token.isEmpty() ? old(use) : token);
+        for (AgentTokenType type : AgentTokenType.values()) {
+            String token = tokenSettings.getString(type.toString());
+            tokens.put(type, token.isEmpty() ? legacyToken(type) : token);
         }
         return new Acl(
                 new AclConfig(enabled, policy, management, false, keyListPolicy),
@@ -52,16 +56,18 @@ record AclBinder(Settings settings, Settings acl) {
                 Map.copyOf(tokens));
     }
 
-    private String text(String key, String old) {
-        return acl.has(key) || !settings.has(old) ? acl.text(key) : settings.text(old);
+    private String text(String key, String legacyKey) {
+        return acl.has(key) || !settings.has(legacyKey)
+                ? acl.getString(key)
+                : settings.getString(legacyKey);
     }
 
-    private String old(AgentTokenType use) {
-        return switch (use) {
-            case DEFAULT -> settings.text("acl_token");
-            case AGENT -> settings.text("acl_agent_token");
-            case AGENT_RECOVERY -> settings.text("acl_agent_master_token");
-            case REPLICATION -> settings.text("acl_replication_token");
+    private String legacyToken(AgentTokenType type) {
+        return switch (type) {
+            case DEFAULT -> settings.getString("acl_token");
+            case AGENT -> settings.getString("acl_agent_token");
+            case AGENT_RECOVERY -> settings.getString("acl_agent_master_token");
+            case REPLICATION -> settings.getString("acl_replication_token");
             default -> "";
         };
     }

@@ -30,14 +30,14 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
 
     private String bindAddr() {
         String text =
-                IpAddresses.withoutBrackets(expanded("bind_addr", settings.text("bind_addr")));
+                IpAddresses.withoutBrackets(expanded("bind_addr", settings.getString("bind_addr")));
         throwIf(text.contains(" "), "bind_addr cannot contain multiple addresses: %s", text);
         throwIf(text.isEmpty(), "bind_addr cannot be empty");
         return ip("bind_addr", text);
     }
 
     private String serfLan(String bind) {
-        String text = settings.text("serf_lan");
+        String text = settings.getString("serf_lan");
         return text.isEmpty() ? bind : ip("serf_lan", expanded("serf_lan", text));
     }
 
@@ -46,9 +46,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
      * bind address, returns the host's only private IPv4 or public IPv6 address.
      */
     private String advertise(String bind) {
-        String text = settings.text("advertise_addr");
+        String text = settings.getString("advertise_addr");
         if (!text.isEmpty()) {
-            return specific("advertise_addr", text);
+            return advertisable("advertise_addr", text);
         }
         if (!IpAddresses.isAny(bind)) {
             return bind;
@@ -70,9 +70,11 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
      * else {@code client_addr}. The address of a Unix socket starts with {@code unix://}.
      */
     List<String> listeners(String protocol) {
-        String own = settings.section("addresses").text(protocol);
-        String key = own.isEmpty() ? "client_addr" : "addresses." + protocol;
-        String text = expanded(key, own.isEmpty() ? settings.text("client_addr") : own).strip();
+        String override = settings.section("addresses").getString(protocol);
+        String key = override.isEmpty() ? "client_addr" : "addresses." + protocol;
+        String text =
+                expanded(key, override.isEmpty() ? settings.getString("client_addr") : override)
+                        .strip();
         if (text.isEmpty()) {
             warnings.accept(
                     "client_addr is empty: %s will not listen on any address".formatted(protocol));
@@ -85,7 +87,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
             } else if (protocol.equals("http")) {
                 Settings.path(key, address.substring(UNIX.length()));
                 listeners.add(address);
-            } else if (!own.isEmpty()) {
+            } else if (!override.isEmpty()) {
                 throw new ConfigException(
                         "%s: \"%s\": Unix sockets are supported only for plain HTTP, in addresses.http"
                                 .formatted(key, address));
@@ -100,7 +102,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
      */
     List<String> join(String key) {
         var nodes = new ArrayList<String>();
-        for (String text : settings.texts(key)) {
+        for (String text : settings.getStrings(key)) {
             Matcher provider = PROVIDER.matcher(text);
             if (provider.find()) {
                 // Log only the provider, because the rest of the entry may contain credentials.
@@ -122,9 +124,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
      * variants, which take precedence.
      */
     private SortedMap<String, String> tagged(String advertise) {
-        String text = settings.text("advertise_addr_wan");
-        String advertiseWan = text.isEmpty() ? advertise : specific("advertise_addr_wan", text);
-        var tagged = new TreeMap<>(settings.textMap("tagged_addresses"));
+        String text = settings.getString("advertise_addr_wan");
+        String advertiseWan = text.isEmpty() ? advertise : advertisable("advertise_addr_wan", text);
+        var tagged = new TreeMap<>(settings.getStringMap("tagged_addresses"));
         tagged.put("lan", advertise);
         tagged.put("lan_" + family(advertise), advertise);
         tagged.put("wan", advertiseWan);
@@ -137,9 +139,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     private void putFamily(SortedMap<String, String> tagged, String tag, String key) {
-        String text = settings.text(key);
+        String text = settings.getString(key);
         if (!text.isEmpty()) {
-            String address = specific(key, text);
+            String address = advertisable(key, text);
             throwIf(
                     !key.endsWith(family(address)),
                     "%s: \"%s\" is an %s address",
@@ -154,7 +156,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         return IpAddresses.isV4(address) ? "ipv4" : "ipv6";
     }
 
-    private String specific(String key, String text) {
+    private String advertisable(String key, String text) {
         String address = ip(key, expanded(key, text));
         throwIf(IpAddresses.isAny(address), "Advertise address cannot be 0.0.0.0, :: or [::]");
         return address;

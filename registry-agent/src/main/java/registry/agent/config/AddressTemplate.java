@@ -85,7 +85,7 @@ record AddressTemplate(String key, HostDefaults host) {
         String text = null;
         for (List<String> step : steps(pipeline)) {
             if (text != null) {
-                throw fault(
+                throw templateError(
                         String.join(" ", step), "no function may follow one that returns a string");
             }
             if (addresses == null) {
@@ -104,7 +104,7 @@ record AddressTemplate(String key, HostDefaults host) {
             }
         }
         if (text == null) {
-            throw fault(
+            throw templateError(
                     pipeline.strip(),
                     "the pipeline must end with attr or join, for example | attr \"address\"");
         }
@@ -115,8 +115,8 @@ record AddressTemplate(String key, HostDefaults host) {
         var steps = new ArrayList<List<String>>();
         steps.add(new ArrayList<>());
         Matcher word = WORD.matcher(pipeline);
-        int at = 0;
-        while (at < pipeline.length() && word.find(at) && word.start() == at) {
+        int position = 0;
+        while (position < pipeline.length() && word.find(position) && word.start() == position) {
             if (word.group(4) != null) {
                 steps.add(new ArrayList<>());
             } else {
@@ -128,10 +128,10 @@ record AddressTemplate(String key, HostDefaults host) {
                                         ? quoted.replaceAll("\\\\(.)", "$1")
                                         : raw != null ? raw : word.group(5));
             }
-            at = word.end();
+            position = word.end();
         }
-        if (!pipeline.substring(at).isBlank() || steps.stream().anyMatch(List::isEmpty)) {
-            throw fault(pipeline.strip(), "expected functions separated by |");
+        if (!pipeline.substring(position).isBlank() || steps.stream().anyMatch(List::isEmpty)) {
+            throw templateError(pipeline.strip(), "expected functions separated by |");
         }
         return steps;
     }
@@ -149,7 +149,7 @@ record AddressTemplate(String key, HostDefaults host) {
             case "GetPublicInterfaces", "GetPublicIP", "GetPublicIPs" -> forwardable(false);
             case "GetInterfaceIP", "GetInterfaceIPs" -> ofInterface(argument(step, 1));
             case "range", "with" ->
-                    throw fault(
+                    throw templateError(
                             step.getFirst(),
                             "not supported; to list several addresses, use | join \"address\" \" \"");
             default -> throw unknown(step.getFirst());
@@ -159,15 +159,16 @@ record AddressTemplate(String key, HostDefaults host) {
     /** Returns the routable addresses, in order of preference. */
     private List<HostAddress> forwardable(boolean isPrivate) {
         return host.addresses().stream()
-                .filter(each -> each.isUp() && isForwardable(each))
-                .filter(each -> isIn(RFC_6890, each) == isPrivate)
+                .filter(candidate -> candidate.isUp() && isForwardable(candidate))
+                .filter(candidate -> isIn(RFC_6890, candidate) == isPrivate)
                 .sorted(order("default,type,size"))
                 .toList();
     }
 
     private List<HostAddress> ofInterface(String name) {
         return host.addresses().stream()
-                .filter(each -> each.interfaceName().equals(name) && isForwardable(each))
+                .filter(candidate ->
+                        candidate.interfaceName().equals(name) && isForwardable(candidate))
                 .sorted(order("type,size"))
                 .toList();
     }
@@ -182,7 +183,8 @@ record AddressTemplate(String key, HostDefaults host) {
             case "unique" -> {
                 var seen = new HashSet<String>();
                 boolean byName = argument.equals("name");
-                yield all.filter(each -> seen.add(byName ? each.interfaceName() : text(each)))
+                yield all.filter(candidate ->
+                                seen.add(byName ? candidate.interfaceName() : text(candidate)))
                         .toList();
             }
             case "limit" -> all.limit(Math.max(0, number(argument))).toList();
@@ -202,26 +204,26 @@ record AddressTemplate(String key, HostDefaults host) {
             case "name" -> matching(argument, HostAddress::interfaceName);
             case "network" -> {
                 List<IpNetwork> networks = parseNetworks(values);
-                yield each -> isIn(networks, each);
+                yield candidate -> isIn(networks, candidate);
             }
             case "rfc", "rfcs" -> {
                 var networks = new ArrayList<IpNetwork>();
                 for (String value : values) {
                     if (!RFCS.containsKey(value)) {
-                        throw fault(argument, "expected 1918, 4193, 6598 or 6890");
+                        throw templateError(argument, "expected 1918, 4193, 6598 or 6890");
                     }
                     networks.addAll(RFCS.get(value));
                 }
-                yield each -> isIn(networks, each);
+                yield candidate -> isIn(networks, candidate);
             }
-            case "size" -> each -> values.contains(String.valueOf(each.bits()));
+            case "size" -> candidate -> values.contains(String.valueOf(candidate.bits()));
             case "type" ->
-                    each ->
+                    candidate ->
                             values.contains("ip")
                                     || values.contains(
-                                            IpAddresses.isV4(text(each)) ? "ipv4" : "ipv6");
+                                            IpAddresses.isV4(text(candidate)) ? "ipv4" : "ipv6");
             case "flag", "flags" ->
-                    values.stream().map(this::flag).reduce(each -> true, Predicate::and);
+                    values.stream().map(this::flag).reduce(candidate -> true, Predicate::and);
             default -> throw unknown(name);
         };
     }
@@ -229,10 +231,10 @@ record AddressTemplate(String key, HostDefaults host) {
     private Predicate<HostAddress> flag(String name) {
         return switch (name) {
             case "up" -> HostAddress::isUp;
-            case "down" -> each -> !each.isUp();
+            case "down" -> candidate -> !candidate.isUp();
             case "forwardable", "global unicast" -> AddressTemplate::isForwardable;
-            case "loopback" -> each -> each.address().isLoopbackAddress();
-            case "link-local unicast" -> each -> each.address().isLinkLocalAddress();
+            case "loopback" -> candidate -> candidate.address().isLoopbackAddress();
+            case "link-local unicast" -> candidate -> candidate.address().isLinkLocalAddress();
             default -> throw unknown(name);
         };
     }
@@ -241,9 +243,9 @@ record AddressTemplate(String key, HostDefaults host) {
             String expression, Function<HostAddress, String> attribute) {
         try {
             Predicate<String> found = Pattern.compile(expression).asPredicate();
-            return each -> found.test(attribute.apply(each));
+            return candidate -> found.test(attribute.apply(candidate));
         } catch (PatternSyntaxException e) {
-            throw fault(expression, "invalid regular expression");
+            throw templateError(expression, "invalid regular expression");
         }
     }
 
@@ -251,7 +253,7 @@ record AddressTemplate(String key, HostDefaults host) {
         try {
             return texts.stream().map(IpNetwork::parse).toList();
         } catch (IllegalArgumentException e) {
-            throw fault(String.join("|", texts), "expected a network such as 10.0.0.0/8");
+            throw templateError(String.join("|", texts), "expected a network such as 10.0.0.0/8");
         }
     }
 
@@ -269,14 +271,18 @@ record AddressTemplate(String key, HostDefaults host) {
                                 (a, b) ->
                                         Arrays.compareUnsigned(
                                                 a.address().getAddress(), b.address().getAddress());
-                        case "default" -> Comparator.comparing(each -> !each.hasDefaultRoute());
+                        case "default" ->
+                                Comparator.comparing(candidate -> !candidate.hasDefaultRoute());
                         case "name" -> Comparator.comparing(HostAddress::interfaceName);
-                        case "private" -> Comparator.comparing(each -> !isIn(RFC_6890, each));
+                        case "private" ->
+                                Comparator.comparing(candidate -> !isIn(RFC_6890, candidate));
                         case "size" ->
-                                Comparator.comparing(each ->
-                                        each.bits() - each.address().getAddress().length * 8);
+                                Comparator.comparing(candidate ->
+                                        candidate.bits()
+                                                - candidate.address().getAddress().length * 8);
                         case "type" ->
-                                Comparator.comparing(each -> each.address().getAddress().length);
+                                Comparator.comparing(
+                                        candidate -> candidate.address().getAddress().length);
                         default -> throw unknown(key);
                     };
             order = order.thenComparing(descending ? Collections.reverseOrder(next) : next);
@@ -294,7 +300,7 @@ record AddressTemplate(String key, HostDefaults host) {
 
     private String argument(List<String> step, int index) {
         if (step.size() <= index) {
-            throw fault(String.join(" ", step), "missing argument");
+            throw templateError(String.join(" ", step), "missing argument");
         }
         return step.get(index);
     }
@@ -303,23 +309,23 @@ record AddressTemplate(String key, HostDefaults host) {
         try {
             return Integer.parseInt(text);
         } catch (NumberFormatException e) {
-            throw fault(text, "expected a number");
+            throw templateError(text, "expected a number");
         }
     }
 
-    private static String text(HostAddress each) {
-        return IpAddresses.shortest(each.address()).replaceFirst("%.*", "");
+    private static String text(HostAddress candidate) {
+        return IpAddresses.shortest(candidate.address()).replaceFirst("%.*", "");
     }
 
-    private static boolean isForwardable(HostAddress each) {
-        return !each.address().isLoopbackAddress()
-                && !each.address().isLinkLocalAddress()
-                && !each.address().isAnyLocalAddress()
-                && !each.address().isMulticastAddress();
+    private static boolean isForwardable(HostAddress candidate) {
+        return !candidate.address().isLoopbackAddress()
+                && !candidate.address().isLinkLocalAddress()
+                && !candidate.address().isAnyLocalAddress()
+                && !candidate.address().isMulticastAddress();
     }
 
-    private static boolean isIn(List<IpNetwork> networks, HostAddress each) {
-        return networks.stream().anyMatch(network -> network.contains(each.address()));
+    private static boolean isIn(List<IpNetwork> networks, HostAddress candidate) {
+        return networks.stream().anyMatch(network -> network.contains(candidate.address()));
     }
 
     private static List<IpNetwork> networks(String texts) {
@@ -327,10 +333,10 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     private ConfigException unknown(String name) {
-        return fault(name, "not supported in address templates");
+        return templateError(name, "not supported in address templates");
     }
 
-    private ConfigException fault(String part, String what) {
-        return new ConfigException("%s: {{ %s }}: %s".formatted(key, part, what));
+    private ConfigException templateError(String part, String message) {
+        return new ConfigException("%s: {{ %s }}: %s".formatted(key, part, message));
     }
 }

@@ -53,8 +53,8 @@ public record AgentConfig(
         TransportTls.Config rpcTls,
         @Nullable SnapshotAgentConfig snapshotAgent,
         Definitions definitions) {
-    public ServerConfig ofServer(Path dataDir, String nodeId, boolean trustsMembers) {
-        AclConfig own = acl.server.withTrustedMembers(trustsMembers);
+    public ServerConfig serverConfig(Path dataDir, String nodeId, boolean trustsMembers) {
+        AclConfig aclConfig = acl.server.withTrustedMembers(trustsMembers);
         return ServerConfig.of(
                 dataDir,
                 builder -> {
@@ -65,7 +65,8 @@ public record AgentConfig(
                     builder.rpcPort = ports.server;
                     builder.options = server;
                     builder.reconnectTimeout = gossip.reconnectTimeout;
-                    builder.acl = wan.primary.isEmpty() ? own : own.withInitialManagement("");
+                    builder.acl =
+                            wan.primary.isEmpty() ? aclConfig : aclConfig.withInitialManagement("");
                     builder.limits = http.limits.requests().bodies();
                     builder.typeOf = CheckKind::typeOf;
                 });

@@ -32,11 +32,11 @@ public final class AgentFlags {
     public static String options() {
         var text = new StringBuilder();
         FLAGS.forEach((flag, setting) ->
-                text.append('-').append(flag).append(form(setting)).append(help(setting)));
+                text.append('-').append(flag).append(valueSyntax(setting)).append(help(setting)));
         return text.toString();
     }
 
-    private static String form(Setting setting) {
+    private static String valueSyntax(Setting setting) {
         return switch ((Scalar) setting.type()) {
             case BOOL -> " ";
             case INT, PORT -> "=<number> ";
@@ -48,9 +48,12 @@ public final class AgentFlags {
     private static String help(Setting setting) {
         return switch (setting.effect()) {
             case STARTUP, RELOAD ->
-                    setting.absent().isEmpty() || setting.type() == Scalar.BOOL
-                            ? setting.meaning() + "\n"
-                            : setting.meaning() + " Defaults to " + setting.absent() + ".\n";
+                    setting.defaultValue().isEmpty() || setting.type() == Scalar.BOOL
+                            ? setting.description() + "\n"
+                            : setting.description()
+                                    + " Defaults to "
+                                    + setting.defaultValue()
+                                    + ".\n";
             case IGNORED -> "Has no effect: " + setting.reason() + ".\n";
             case REJECTED -> "Rejected: " + setting.reason() + ".\n";
         };
@@ -74,23 +77,23 @@ public final class AgentFlags {
     private static void set(ObjectNode tree, Setting setting, List<String> values) {
         var path = new ArrayList<>(List.of(setting.path().split("\\.", -1)));
         String key = path.removeLast();
-        ObjectNode at = tree;
+        ObjectNode parent = tree;
         for (String section : path) {
-            at = at.withObjectProperty(section);
+            parent = parent.withObjectProperty(section);
         }
         String last = values.getLast();
         switch ((Scalar) setting.type()) {
-            case BOOL -> at.put(key, Boolean.parseBoolean(last));
-            case INT, PORT -> at.put(key, new BigInteger(last));
-            case TEXTS -> values.forEach(at.withArrayProperty(key)::add);
+            case BOOL -> parent.put(key, Boolean.parseBoolean(last));
+            case INT, PORT -> parent.put(key, new BigInteger(last));
+            case TEXTS -> values.forEach(parent.withArrayProperty(key)::add);
             case TEXT_MAP -> {
-                ObjectNode map = at.withObjectProperty(key);
+                ObjectNode map = parent.withObjectProperty(key);
                 for (String value : values) {
                     String[] pair = value.split(":", 2);
                     map.put(pair[0], pair.length == 2 ? pair[1] : "");
                 }
             }
-            default -> at.put(key, last);
+            default -> parent.put(key, last);
         }
     }
 }

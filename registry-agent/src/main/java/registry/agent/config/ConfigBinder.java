@@ -42,7 +42,7 @@ record ConfigBinder(
     AgentConfig bind(Definitions definitions) {
         AgentConfig.NodeConfig node = node();
         boolean server = node.server();
-        ServerConfig.Options ofServer = server(server);
+        ServerConfig.Options serverOptions = server(server);
         var addresses = new AddressBinder(settings, hostDefaults, warnings);
         AgentConfig.Addresses bound = addresses.bind();
         Ports ports = ports(server);
@@ -54,7 +54,7 @@ record ConfigBinder(
                 tls.https(ports.https() < 0 ? List.of() : addresses.listeners("https"));
         AgentConfig.HttpConfig http = http(addresses.listeners("http"));
         if (https.verifyIncoming() && !https.addresses().isEmpty() && ports.http() > 0) {
-            warnOfPlainHttp(http.addresses());
+            warnAboutPlainHttp(http.addresses());
         }
         AgentConfig.Acl acl = new AclBinder(settings, settings.section("acl")).bind();
         return new AgentConfig(
@@ -63,7 +63,7 @@ record ConfigBinder(
                 ports,
                 gossip(addresses),
                 wan(server, node.datacenter(), acl, addresses),
-                ofServer,
+                serverOptions,
                 process(server),
                 log(),
                 checks(tls.checks()),
@@ -79,7 +79,7 @@ record ConfigBinder(
                 definitions);
     }
 
-    private void warnOfPlainHttp(List<String> addresses) {
+    private void warnAboutPlainHttp(List<String> addresses) {
         for (String address : addresses) {
             if (IpAddresses.isIp(address) && !InetAddress.ofLiteral(address).isLoopbackAddress()) {
                 warnings.accept(
@@ -94,14 +94,14 @@ record ConfigBinder(
         Settings locality = settings.section("locality");
         return new AgentConfig.NodeConfig(
                 devMode,
-                settings.flag("server"),
+                settings.getBoolean("server"),
                 dataDir(),
                 datacenter(),
                 nodeName(),
                 nodeId(),
                 nodeMeta(),
                 settings.has("locality")
-                        ? new Locality(locality.text("region"), locality.text("zone"))
+                        ? new Locality(locality.getString("region"), locality.getString("zone"))
                         : null);
     }
 
@@ -109,22 +109,22 @@ record ConfigBinder(
         Settings autopilot = settings.section("autopilot");
         return ServerConfig.Options.of(options -> {
             options.bootstrapExpect = bootstrapExpect(server);
-            options.raftMultiplier = settings.section("performance").whole("raft_multiplier");
-            options.raftSnapshotBytes = settings.size("raft_snapshot_bytes");
-            options.sessionTtlMin = settings.duration("session_ttl_min");
+            options.raftMultiplier = settings.section("performance").getInt("raft_multiplier");
+            options.raftSnapshotBytes = settings.getLong("raft_snapshot_bytes");
+            options.sessionTtlMin = settings.getDuration("session_ttl_min");
             options.autopilot =
                     new AutopilotConfig(
-                            autopilot.flag("cleanup_dead_servers"),
-                            autopilot.duration("last_contact_threshold"),
-                            autopilot.whole("max_trailing_logs"),
-                            autopilot.whole("min_quorum"),
-                            autopilot.duration("server_stabilization_time"),
-                            autopilot.text("redundancy_zone_tag"),
-                            autopilot.flag("disable_upgrade_migration"),
-                            autopilot.text("upgrade_version_tag"),
+                            autopilot.getBoolean("cleanup_dead_servers"),
+                            autopilot.getDuration("last_contact_threshold"),
+                            autopilot.getInt("max_trailing_logs"),
+                            autopilot.getInt("min_quorum"),
+                            autopilot.getDuration("server_stabilization_time"),
+                            autopilot.getString("redundancy_zone_tag"),
+                            autopilot.getBoolean("disable_upgrade_migration"),
+                            autopilot.getString("upgrade_version_tag"),
                             0,
                             0);
-            options.deadServerDelay = autopilot.duration("dead_server_delay");
+            options.deadServerDelay = autopilot.getDuration("dead_server_delay");
         });
     }
 
@@ -132,38 +132,38 @@ record ConfigBinder(
         return new AgentConfig.Gossip(
                 addresses.join("start_join"),
                 addresses.join("retry_join"),
-                settings.duration("retry_interval"),
-                settings.whole("retry_max"),
-                settings.flag("rejoin_after_leave"),
-                settings.duration("reconnect_timeout"),
+                settings.getDuration("retry_interval"),
+                settings.getInt("retry_max"),
+                settings.getBoolean("rejoin_after_leave"),
+                settings.getDuration("reconnect_timeout"),
                 keyring());
     }
 
     private AgentConfig.ProcessConfig process(boolean server) {
         return new AgentConfig.ProcessConfig(
                 settings.path("pid_file"),
-                settings.flag("auto_reload_config"),
-                settings.flag("leave_on_terminate", !server),
-                settings.flag("skip_leave_on_interrupt", server));
+                settings.getBoolean("auto_reload_config"),
+                settings.getBoolean("leave_on_terminate", !server),
+                settings.getBoolean("skip_leave_on_interrupt", server));
     }
 
     private AgentConfig.Checks checks(TlsFiles tls) {
         return new AgentConfig.Checks(
-                settings.flag("enable_script_checks"),
-                settings.flag("enable_local_script_checks"),
-                settings.flag("enable_link_local_checks"),
-                settings.duration("check_update_interval"),
+                settings.getBoolean("enable_script_checks"),
+                settings.getBoolean("enable_local_script_checks"),
+                settings.getBoolean("enable_link_local_checks"),
+                settings.getDuration("check_update_interval"),
                 checkOutputMaxSize(),
-                settings.flag("discard_check_output"),
+                settings.getBoolean("discard_check_output"),
                 tls);
     }
 
     private AgentConfig.Queries queries() {
         return new AgentConfig.Queries(
-                settings.section("http_config").flag("use_cache"),
-                settings.duration("default_query_time"),
-                settings.duration("max_query_time"),
-                settings.duration("discovery_max_stale"));
+                settings.section("http_config").getBoolean("use_cache"),
+                settings.getDuration("default_query_time"),
+                settings.getDuration("max_query_time"),
+                settings.getDuration("discovery_max_stale"));
     }
 
     private AgentConfig.Wan wan(
@@ -178,20 +178,20 @@ record ConfigBinder(
         }
         return new AgentConfig.Wan(
                 List.copyOf(servers),
-                settings.duration("retry_interval_wan"),
-                settings.flag("translate_wan_addrs"),
+                settings.getDuration("retry_interval_wan"),
+                settings.getBoolean("translate_wan_addrs"),
                 primary(datacenter, server && acl.server().enabled(), !servers.isEmpty()));
     }
 
     /**
      * Returns the datacenter from which ACLs are replicated, or an empty string if there is none.
      */
-    private String primary(String datacenter, boolean decides, boolean asksOthers) {
-        String primary = settings.text("primary_datacenter").toLowerCase(Locale.ROOT);
-        if (primary.equals(datacenter) || !decides) {
+    private String primary(String datacenter, boolean isServerWithAcls, boolean isFederated) {
+        String primary = settings.getString("primary_datacenter").toLowerCase(Locale.ROOT);
+        if (primary.equals(datacenter) || !isServerWithAcls) {
             return "";
         }
-        if (!primary.isEmpty() && !asksOthers) {
+        if (!primary.isEmpty() && !isFederated) {
             warnings.accept(
                     ("primary_datacenter: \"%s\" has no effect without retry_join_wan: this "
                                     + "datacenter will not replicate ACLs")
@@ -202,7 +202,7 @@ record ConfigBinder(
     }
 
     private String datacenter() {
-        String datacenter = settings.text("datacenter").toLowerCase(Locale.ROOT);
+        String datacenter = settings.getString("datacenter").toLowerCase(Locale.ROOT);
         throwIf(datacenter.isEmpty(), "datacenter cannot be empty");
         throwIf(
                 !DATACENTER.matcher(datacenter).matches(),
@@ -222,7 +222,7 @@ record ConfigBinder(
     }
 
     private String nodeName() {
-        String name = settings.text("node_name", hostDefaults.hostName()).strip();
+        String name = settings.getString("node_name", hostDefaults.hostName()).strip();
         throwIf(name.isEmpty(), "node_name cannot be empty");
         if (!DefinitionValidator.isDnsName(name)) {
             warnings.accept(
@@ -233,21 +233,21 @@ record ConfigBinder(
     }
 
     private String nodeId() {
-        String id = settings.text("node_id");
+        String id = settings.getString("node_id");
         throwIf(!id.isEmpty() && !UUID.matcher(id).matches(), "node_id: \"%s\" is not a UUID", id);
         return id.toLowerCase(Locale.ROOT);
     }
 
     private SortedMap<String, String> nodeMeta() {
-        SortedMap<String, String> meta = settings.textMap("node_meta");
-        String fault = MetadataValidator.fault(meta).orElse("");
-        throwIf(!fault.isEmpty(), "node_meta invalid: %s", fault);
+        SortedMap<String, String> meta = settings.getStringMap("node_meta");
+        String error = MetadataValidator.validationError(meta).orElse("");
+        throwIf(!error.isEmpty(), "node_meta invalid: %s", error);
         return meta;
     }
 
     private int bootstrapExpect(boolean server) {
-        boolean bootstrap = settings.flag("bootstrap");
-        int expect = settings.whole("bootstrap_expect");
+        boolean bootstrap = settings.getBoolean("bootstrap");
+        int expect = settings.getInt("bootstrap_expect");
         throwIf(bootstrap && !server, "'bootstrap = true' requires 'server = true'");
         throwIf(
                 expect < 0,
@@ -269,55 +269,56 @@ record ConfigBinder(
 
     private AgentConfig.UnixSockets unixSockets() {
         Settings sockets = settings.section("unix_sockets");
-        String mode = sockets.text("mode");
+        String mode = sockets.getString("mode");
         throwIf(
                 !mode.matches("[0-7]{0,4}"),
                 "unix_sockets.mode: \"%s\", expected octal digits as in \"0660\"",
                 mode);
-        return new AgentConfig.UnixSockets(sockets.text("user"), sockets.text("group"), mode);
+        return new AgentConfig.UnixSockets(
+                sockets.getString("user"), sockets.getString("group"), mode);
     }
 
     private Ports ports(boolean server) {
         Settings ports = settings.section("ports");
         var bound =
                 new Ports(
-                        ports.port("dns"),
-                        ports.port("http"),
-                        ports.port("https"),
-                        ports.port("serf_lan"),
-                        ports.port("serf_wan"),
-                        ports.port("server"));
+                        ports.getPort("dns"),
+                        ports.getPort("http"),
+                        ports.getPort("https"),
+                        ports.getPort("serf_lan"),
+                        ports.getPort("serf_wan"),
+                        ports.getPort("server"));
         throwIf(
                 bound.serfLan() < 0 || (server && bound.server() < 0),
                 "ports.serf_lan and ports.server cannot be disabled, because other "
                         + "agents connect to them");
         if (!settings.has("addresses")) {
-            refuseEqual("ports.dns", bound.dns(), "ports.http", bound.http());
-            refuseEqual("ports.http", bound.http(), "ports.https", bound.https());
+            requireDifferentPorts("ports.dns", bound.dns(), "ports.http", bound.http());
+            requireDifferentPorts("ports.http", bound.http(), "ports.https", bound.https());
         }
-        refuseEqual("ports.server", bound.server(), "ports.serf_lan", bound.serfLan());
+        requireDifferentPorts("ports.server", bound.server(), "ports.serf_lan", bound.serfLan());
         return bound;
     }
 
-    private static void refuseEqual(String one, int port, String other, int otherPort) {
+    private static void requireDifferentPorts(String one, int port, String other, int otherPort) {
         throwIf(port > 0 && port == otherPort, "%s and %s are both %d", one, other, port);
     }
 
     private Keyring.Config keyring() {
-        String encrypt = settings.text("encrypt");
-        String fault = encrypt.isEmpty() ? "" : keyFault(encrypt);
-        throwIf(!fault.isEmpty(), "encrypt has invalid key: %s", fault);
+        String encrypt = settings.getString("encrypt");
+        String error = encrypt.isEmpty() ? "" : keyError(encrypt);
+        throwIf(!error.isEmpty(), "encrypt has invalid key: %s", error);
         return new Keyring.Config(
                 encrypt,
-                settings.flag("encrypt_verify_incoming"),
-                settings.flag("encrypt_verify_outgoing"),
-                settings.flag("encrypt_verify_incoming", false)
-                        || settings.flag("encrypt_verify_outgoing", false),
-                !settings.flag("disable_keyring_file"),
-                networks("serf_lan_allowed_cidrs", settings.texts("serf_lan_allowed_cidrs")));
+                settings.getBoolean("encrypt_verify_incoming"),
+                settings.getBoolean("encrypt_verify_outgoing"),
+                settings.getBoolean("encrypt_verify_incoming", false)
+                        || settings.getBoolean("encrypt_verify_outgoing", false),
+                !settings.getBoolean("disable_keyring_file"),
+                networks("serf_lan_allowed_cidrs", settings.getStrings("serf_lan_allowed_cidrs")));
     }
 
-    private static String keyFault(String key) {
+    private static String keyError(String key) {
         try {
             int size = Base64.getDecoder().decode(key.strip()).length;
             return size == 16 || size == 24 || size == 32
@@ -329,26 +330,26 @@ record ConfigBinder(
     }
 
     private AgentConfig.Log log() {
-        String level = settings.text("log_level", "INFO").toUpperCase(Locale.ROOT);
+        String level = settings.getString("log_level", "INFO").toUpperCase(Locale.ROOT);
         level = level.equals("ERROR") ? "ERR" : level.equals("WARNING") ? "WARN" : level;
         throwIf(
                 !LOG_LEVELS.contains(level),
                 "Invalid log level: %s. Valid log levels are: %s",
-                settings.text("log_level"),
+                settings.getString("log_level"),
                 String.join(", ", LOG_LEVELS));
         AgentConfig.LogFile file =
                 settings.path("log_file") == null
                         ? null
                         : new AgentConfig.LogFile(
-                                settings.text("log_file"),
-                                settings.size("log_rotate_bytes"),
-                                settings.duration("log_rotate_duration"),
-                                settings.whole("log_rotate_max_files"));
-        return new AgentConfig.Log(level, settings.flag("log_json"), file);
+                                settings.getString("log_file"),
+                                settings.getLong("log_rotate_bytes"),
+                                settings.getDuration("log_rotate_duration"),
+                                settings.getInt("log_rotate_max_files"));
+        return new AgentConfig.Log(level, settings.getBoolean("log_json"), file);
     }
 
     private int checkOutputMaxSize() {
-        int size = settings.whole("check_output_max_size");
+        int size = settings.getInt("check_output_max_size");
         throwIf(
                 size < 1,
                 "check_output_max_size must be positive, to discard check output use the discard_check_output flag");
@@ -360,10 +361,10 @@ record ConfigBinder(
         Settings snapshot = agent.section("snapshot");
         var config =
                 new SnapshotAgentConfig(
-                        snapshot.duration("interval"),
-                        snapshot.whole("retain"),
+                        snapshot.getDuration("interval"),
+                        snapshot.getInt("retain"),
                         agent.section("local_storage").path("path"),
-                        agent.text("command"));
+                        agent.getString("command"));
         boolean saves = config.path() != null || !config.command().isEmpty();
         if (saves && !server) {
             warnings.accept(
@@ -374,30 +375,32 @@ record ConfigBinder(
 
     private AgentConfig.HttpConfig http(List<String> addresses) {
         Settings http = settings.section("http_config");
-        var headers = new TreeMap<>(settings.textMap("http_api_response_headers"));
-        headers.putAll(http.textMap("response_headers"));
+        var headers = new TreeMap<>(settings.getStringMap("http_api_response_headers"));
+        headers.putAll(http.getStringMap("response_headers"));
         return new AgentConfig.HttpConfig(
                 addresses,
                 unixSockets(),
-                http.texts("block_endpoints"),
-                networks("http_config.allow_write_http_from", http.texts("allow_write_http_from")),
+                http.getStrings("block_endpoints"),
+                networks(
+                        "http_config.allow_write_http_from",
+                        http.getStrings("allow_write_http_from")),
                 headers,
-                http.whole("max_header_bytes"),
-                http.texts("allowed_hosts"),
-                settings.flag("disable_http_unprintable_char_filter"),
-                settings.flag("enable_debug"),
+                http.getInt("max_header_bytes"),
+                http.getStrings("allowed_hosts"),
+                settings.getBoolean("disable_http_unprintable_char_filter"),
+                settings.getBoolean("enable_debug"),
                 limits());
     }
 
     private AgentConfig.Ui ui() {
         Settings ui = settings.section("ui_config");
         return new AgentConfig.Ui(
-                ui.flag("enabled")
-                        || settings.flag("ui")
-                        || !ui.text("dir", settings.text("ui_dir")).isEmpty(),
-                ui.flag("read_only"),
-                ui.textMap("dashboard_url_templates").getOrDefault("service", ""),
-                ui.text("docs_url"));
+                ui.getBoolean("enabled")
+                        || settings.getBoolean("ui")
+                        || !ui.getString("dir", settings.getString("ui_dir")).isEmpty(),
+                ui.getBoolean("read_only"),
+                ui.getStringMap("dashboard_url_templates").getOrDefault("service", ""),
+                ui.getString("docs_url"));
     }
 
     private static List<IpNetwork> networks(String key, List<String> texts) {
@@ -415,25 +418,28 @@ record ConfigBinder(
     private AgentConfig.Telemetry telemetry() {
         Settings telemetry = settings.section("telemetry");
         return new AgentConfig.Telemetry(
-                telemetry.duration("prometheus_retention_time"),
-                telemetry.flag("disable_hostname") ? "" : hostDefaults.hostName(),
-                telemetry.text("metrics_prefix"),
-                !telemetry.flag("disable_compat_1.9"),
+                telemetry.getDuration("prometheus_retention_time"),
+                telemetry.getBoolean("disable_hostname") ? "" : hostDefaults.hostName(),
+                telemetry.getString("metrics_prefix"),
+                !telemetry.getBoolean("disable_compat_1.9"),
                 new AgentConfig.MetricsTargets(
                         target(telemetry, "statsd_address", "statsd_addr"),
                         target(telemetry, "statsite_address", "statsite_addr"),
                         target(telemetry, "dogstatsd_addr", "dogstatsd_addr"),
-                        telemetry.texts("dogstatsd_tags").isEmpty()
-                                ? settings.texts("dogstatsd_tags")
-                                : telemetry.texts("dogstatsd_tags")));
+                        telemetry.getStrings("dogstatsd_tags").isEmpty()
+                                ? settings.getStrings("dogstatsd_tags")
+                                : telemetry.getStrings("dogstatsd_tags")));
     }
 
     /**
      * Returns a metrics destination, or null if it is not set. {@code legacyKey} is the top-level
      * key of Consul 0.x.
      */
-    private @Nullable HostPort target(Settings telemetry, String key, String old) {
-        String text = telemetry.text(key).isEmpty() ? settings.text(old) : telemetry.text(key);
+    private @Nullable HostPort target(Settings telemetry, String key, String legacyKey) {
+        String text =
+                telemetry.getString(key).isEmpty()
+                        ? settings.getString(legacyKey)
+                        : telemetry.getString(key);
         try {
             return text.isEmpty() ? null : HostPort.parse(text, "udp", -1);
         } catch (IOException e) {
@@ -445,13 +451,13 @@ record ConfigBinder(
     private AgentConfig.Limits limits() {
         Settings limits = settings.section("limits");
         throwIf(
-                limits.section("request_limits").text("mode").equals("enforcing"),
+                limits.section("request_limits").getString("mode").equals("enforcing"),
                 "limits.request_limits.mode: request rate limiting is not supported; "
                         + "remove \"enforcing\" to start without it");
         return new AgentConfig.Limits(
-                limits.whole("http_max_conns_per_client"),
-                limits.whole("kv_max_value_size"),
-                limits.whole("txn_max_req_len"),
-                limits.whole("json_max_body_size"));
+                limits.getInt("http_max_conns_per_client"),
+                limits.getInt("kv_max_value_size"),
+                limits.getInt("txn_max_req_len"),
+                limits.getInt("json_max_body_size"));
     }
 }

@@ -12,9 +12,9 @@ public final class ConfigException extends RuntimeException {
         super(message);
     }
 
-    static void throwIf(boolean isWrong, String text, @Nullable Object... values) {
-        if (isWrong) {
-            throw new ConfigException(text.formatted(values));
+    static void throwIf(boolean condition, String format, @Nullable Object... values) {
+        if (condition) {
+            throw new ConfigException(format.formatted(values));
         }
     }
 }

@@ -19,7 +19,7 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.SourceReader.Source;
-import registry.agent.config.SourceValidator.Finding;
+import registry.agent.config.SourceValidator.KeyUsage;
 
 /**
  * Loads the agent's configuration with the precedence rules of Consul 1.9.8. Each source is read
@@ -52,7 +52,7 @@ public final class ConfigLoader {
      * How the agent would treat each setting in a set of Consul configuration files. Each entry
      * names its file.
      */
-    public record Report(List<String> refused, List<String> warnings, List<String> honoured) {}
+    public record Report(List<String> rejected, List<String> warnings, List<String> supported) {}
 
     private record Sourced<T>(T definition, String source) {}
 
@@ -92,18 +92,18 @@ public final class ConfigLoader {
         // Consul's systemd unit usually passes the data directory as a flag.
         loader.merged.put("data_dir", ".");
         try {
-            report.refused().addAll(loader.load().errors());
+            report.rejected().addAll(loader.load().errors());
         } catch (ConfigException e) {
-            loader.fault(e);
+            loader.reportError(e);
         }
         return report;
     }
 
-    private void fault(ConfigException fault) {
+    private void reportError(ConfigException error) {
         if (report == null) {
-            throw fault;
+            throw error;
         }
-        report.refused().add(String.valueOf(fault.getMessage()).strip());
+        report.rejected().add(String.valueOf(error.getMessage()).strip());
     }
 
     private LoadedConfig load() {
@@ -127,7 +127,7 @@ public final class ConfigLoader {
                         hostDefaults,
                         warnings::add);
         AgentConfig config = binder.bind(definitions);
-        refuseForbiddenScripts(config);
+        rejectForbiddenScripts(config);
         checkHttpsCertificate(config);
         return new LoadedConfig(config, List.copyOf(warnings), List.copyOf(errors), merged);
     }
@@ -159,7 +159,7 @@ public final class ConfigLoader {
                 try {
                     add(reader.read(file));
                 } catch (ConfigException e) {
-                    fault(e);
+                    reportError(e);
                 }
             }
         }
@@ -171,20 +171,20 @@ public final class ConfigLoader {
     }
 
     private void add(Source source) {
-        var findings = new ArrayList<Finding>();
+        var findings = new ArrayList<KeyUsage>();
         ObjectNode tree =
                 SourceValidator.check(
                         source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
-        for (Finding finding : findings) {
-            judge(finding);
+        for (KeyUsage finding : findings) {
+            classify(finding);
         }
         findings.stream()
-                .filter(each -> each.asks() && each.setting().effect() == Effect.IGNORED)
+                .filter(each -> each.isActive() && each.setting().effect() == Effect.IGNORED)
                 .collect(
                         groupingBy(
                                 each -> each.setting().reason(),
                                 LinkedHashMap::new,
-                                mapping(Finding::path, joining(", "))))
+                                mapping(KeyUsage::path, joining(", "))))
                 .forEach((reason, paths) ->
                         warnings.add(
                                 "%s: %s %s no effect: %s"
@@ -211,32 +211,36 @@ public final class ConfigLoader {
         Settings.merge(merged, tree);
     }
 
-    private void judge(Finding finding) {
+    private void classify(KeyUsage finding) {
         Setting setting = finding.setting();
-        if (finding.asks() && setting.effect() == Effect.REJECTED) {
-            fault(
+        if (finding.isActive() && setting.effect() == Effect.REJECTED) {
+            reportError(
                     new ConfigException(
                             "failed to parse %s: %s: %s; remove the setting to start without it"
                                     .formatted(
                                             finding.source(), finding.path(), setting.reason())));
         } else if (report != null && setting.effect() != Effect.IGNORED) {
-            report.honoured().add("%s: %s".formatted(finding.source(), finding.path()));
+            report.supported().add("%s: %s".formatted(finding.source(), finding.path()));
         }
     }
 
     /** Adds a definition. If two definitions have the same ID, the later one wins, as in Consul. */
     private <T> void add(
-            Map<String, Sourced<T>> all, String noun, String id, T definition, String source) {
-        @Nullable Sourced<T> before =
-                all.put(id.toLowerCase(Locale.ROOT), new Sourced<>(definition, source));
-        if (before != null && !before.definition().equals(definition)) {
+            Map<String, Sourced<T>> definitions,
+            String kind,
+            String id,
+            T definition,
+            String source) {
+        @Nullable Sourced<T> previous =
+                definitions.put(id.toLowerCase(Locale.ROOT), new Sourced<>(definition, source));
+        if (previous != null && !previous.definition().equals(definition)) {
             warnings.add(
                     "%s \"%s\" is defined in both %s and %s; the latter definition is used"
-                            .formatted(noun, id, before.source(), source));
+                            .formatted(kind, id, previous.source(), source));
         }
     }
 
-    private void refuseForbiddenScripts(AgentConfig config) {
+    private void rejectForbiddenScripts(AgentConfig config) {
         if (config.checks().enableScripts() || config.checks().enableLocalScripts()) {
             return;
         }

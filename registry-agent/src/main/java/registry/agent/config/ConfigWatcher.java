@@ -23,7 +23,7 @@ public final class ConfigWatcher implements AutoCloseable {
 
     private final List<String> paths;
     private final Duration interval;
-    private final TreeMap<String, String> first;
+    private final TreeMap<String, String> initialState;
     private volatile @Nullable Thread thread;
 
     /**
@@ -37,26 +37,26 @@ public final class ConfigWatcher implements AutoCloseable {
     ConfigWatcher(List<String> paths, Duration interval) {
         this.paths = List.copyOf(paths);
         this.interval = interval;
-        first = state();
+        initialState = state();
     }
 
-    public void start(Runnable changed) {
+    public void start(Runnable onChange) {
         // Use a platform thread, because the polling blocks on the disk (see DiskIo).
-        thread = Thread.ofPlatform().daemon().name("config-watcher").start(() -> run(changed));
+        thread = Thread.ofPlatform().daemon().name("config-watcher").start(() -> run(onChange));
     }
 
-    private void run(Runnable changed) {
+    private void run(Runnable onChange) {
         try {
-            TreeMap<String, String> known = first;
-            TreeMap<String, String> last = known;
+            TreeMap<String, String> reported = initialState;
+            TreeMap<String, String> previous = reported;
             while (true) {
                 Thread.sleep(interval);
-                TreeMap<String, String> now = state();
-                if (now.equals(last) && !now.equals(known)) {
-                    known = now;
-                    changed.run();
+                TreeMap<String, String> current = state();
+                if (current.equals(previous) && !current.equals(reported)) {
+                    reported = current;
+                    onChange.run();
                 }
-                last = now;
+                previous = current;
             }
         } catch (InterruptedException e) {
             // The watcher was closed.

@@ -34,13 +34,15 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                     settings.oneOrMore("check", "checks")
                             .forEach((key, check) -> {
                                 if (!check.tree().isEmpty()) {
-                                    checks.add(program(path + "." + key, check));
+                                    checks.add(normalizeScript(path + "." + key, check));
                                 }
                             });
                     settings.tree().set("checks", checks);
                     ServiceDefinition service = settings.as(ServiceDefinition.class);
-                    refuse(path, DefinitionValidator.serviceFault(service));
-                    refuse(path, DefinitionValidator.taggedAddressFault(service.taggedAddresses()));
+                    rejectIfInvalid(path, DefinitionValidator.validateService(service));
+                    rejectIfInvalid(
+                            path,
+                            DefinitionValidator.validateTaggedAddresses(service.taggedAddresses()));
                     services.add(service);
                 });
         return services;
@@ -50,9 +52,10 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         var checks = new ArrayList<CheckDefinition>();
         root.oneOrMore("check", "checks")
                 .forEach((path, settings) -> {
-                    program(path, settings).put("name", settings.text("name", settings.text("id")));
+                    normalizeScript(path, settings)
+                            .put("name", settings.getString("name", settings.getString("id")));
                     CheckDefinition check = settings.as(CheckDefinition.class);
-                    refuse(path, DefinitionValidator.registeredCheckFault(check));
+                    rejectIfInvalid(path, DefinitionValidator.validateStandaloneCheck(check));
                     checks.add(check);
                 });
         return checks;
@@ -72,9 +75,9 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                                 .formatted(source, path, watch.type()));
                 continue;
             }
-            refuse(path, watch.fault());
+            rejectIfInvalid(path, watch.validate());
             if (!watch.hasHandler()) {
-                throw fault(
+                throw parseError(
                         path,
                         "expected \"args\", or \"handler_type\": \"http\" with \"http_handler_config\"");
             }
@@ -87,15 +90,15 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
      * Returns the check with its command in {@code args}. Consul 0.3 used {@code script}, which a
      * shell runs.
      */
-    private ObjectNode program(String path, Settings check) {
-        String script = check.text("script");
+    private ObjectNode normalizeScript(String path, Settings check) {
+        String script = check.getString("script");
         if (!script.isEmpty()) {
-            if (!check.texts("args").isEmpty()) {
-                throw fault(path, "expected \"args\" or \"script\", not both");
+            if (!check.getStrings("args").isEmpty()) {
+                throw parseError(path, "expected \"args\" or \"script\", not both");
             }
             check.tree().putArray("args").add("/bin/sh").add("-c").add(script);
         }
-        if (!check.texts("args").isEmpty() && mayBeWrittenByAnybody()) {
+        if (!check.getStrings("args").isEmpty() && isWorldWritable()) {
             warnings.accept(
                     ("%s: the file is world-writable, so any local user can run commands as "
                                     + "the agent; to fix this: chmod o-w %s")
@@ -104,7 +107,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         return check.tree().without("script");
     }
 
-    private boolean mayBeWrittenByAnybody() {
+    private boolean isWorldWritable() {
         try {
             return file != null
                     && Files.getPosixFilePermissions(file)
@@ -116,13 +119,13 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         }
     }
 
-    private void refuse(String path, Optional<String> fault) {
-        if (fault.isPresent()) {
-            throw fault(path, fault.get());
+    private void rejectIfInvalid(String path, Optional<String> error) {
+        if (error.isPresent()) {
+            throw parseError(path, error.get());
         }
     }
 
-    private ConfigException fault(String path, String what) {
-        return new ConfigException("failed to parse %s: %s: %s".formatted(source, path, what));
+    private ConfigException parseError(String path, String message) {
+        return new ConfigException("failed to parse %s: %s: %s".formatted(source, path, message));
     }
 }

@@ -28,7 +28,7 @@ public final class DefinitionValidator {
     public static final int MAX_TAGS = FieldLimits.MAX_ELEMENTS;
     public static final String TOO_MANY_TAGS = "A service is limited to " + MAX_TAGS + " tags";
 
-    private static final int MAX_NAME = 255;
+    private static final int MAX_NAME_LENGTH = 255;
     private static final Pattern DNS_LABEL = Pattern.compile("[a-zA-Z0-9-]{1,63}");
     private static final Set<String> STATUSES = Set.of("passing", "warning", "critical");
     private static final Set<String> ANY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
@@ -41,35 +41,36 @@ public final class DefinitionValidator {
         return new Rule(isBroken, text);
     }
 
-    static Optional<String> firstBroken(Rule... rules) {
+    static Optional<String> firstViolation(Rule... rules) {
         return Stream.of(rules).filter(Rule::isBroken).map(Rule::text).findFirst();
     }
 
     /** Validates a service and its checks. The API reports these errors with status 400. */
-    public static Optional<String> serviceFault(ServiceDefinition service) {
+    public static Optional<String> validateService(ServiceDefinition service) {
         int longest = Math.max(service.name().length(), service.id().length());
-        return firstBroken(
+        return firstViolation(
                         rule(service.name().isEmpty(), "Missing service name"),
                         rule(ANY_ADDRESS.contains(service.address()), "Invalid service address"),
                         rule(
-                                longest > MAX_NAME,
+                                longest > MAX_NAME_LENGTH,
                                 "Service name and ID are limited to 255 characters"),
                         rule(service.tags().size() > MAX_TAGS, TOO_MANY_TAGS),
                         rule(service.checks().size() > MAX_CHECKS, TOO_MANY_CHECKS))
-                .or(() -> weightsFault(service.weights()).map(text -> "Invalid Weights: " + text))
                 .or(() ->
-                        MetadataValidator.fault(service.meta())
+                        validateWeights(service.weights()).map(text -> "Invalid Weights: " + text))
+                .or(() ->
+                        MetadataValidator.validationError(service.meta())
                                 .map(text -> "Invalid Service Meta: " + text))
                 .or(() ->
                         service.checks().stream()
-                                .flatMap(check -> listedCheckFault(check).stream())
+                                .flatMap(check -> validateServiceCheck(check).stream())
                                 .findFirst());
     }
 
-    private static Optional<String> listedCheckFault(CheckDefinition check) {
-        return checkFault(check)
+    private static Optional<String> validateServiceCheck(CheckDefinition check) {
+        return validateCheck(check)
                 .or(() ->
-                        firstBroken(
+                        firstViolation(
                                 rule(
                                         !isInitialStatus(check.status()),
                                         "Status for checks must 'passing', 'warning', 'critical'")));
@@ -79,26 +80,27 @@ public final class DefinitionValidator {
      * Validates a check that is registered without a service. The API reports these errors with
      * status 400.
      */
-    public static Optional<String> registeredCheckFault(CheckDefinition check) {
-        return firstBroken(
+    public static Optional<String> validateStandaloneCheck(CheckDefinition check) {
+        return firstViolation(
                         rule(check.name().isEmpty(), "Missing check name"),
                         rule(!isInitialStatus(check.status()), "Bad check status"))
-                .or(() -> checkFault(check));
+                .or(() -> validateCheck(check));
     }
 
     /**
      * Validates that the type of a check matches its interval and TTL, and that its name and ID are
      * not too long.
      */
-    private static Optional<String> checkFault(CheckDefinition check) {
+    private static Optional<String> validateCheck(CheckDefinition check) {
         boolean probed =
                 CheckKind.ALL.stream()
                         .anyMatch(kind -> kind.hasInterval() && kind.matches().test(check));
         boolean hasTtl = check.hasTtl();
         boolean isAlias = check.isAlias();
-        return firstBroken(
+        return firstViolation(
                         rule(
-                                Math.max(check.name().length(), check.id().length()) > MAX_NAME,
+                                Math.max(check.name().length(), check.id().length())
+                                        > MAX_NAME_LENGTH,
                                 "Check name and ID are limited to 255 characters"),
                         rule(
                                 check.hasInterval() && hasTtl,
@@ -118,8 +120,8 @@ public final class DefinitionValidator {
     }
 
     /** Validates the weights of an instance. */
-    public static Optional<String> weightsFault(Weights weights) {
-        return firstBroken(
+    public static Optional<String> validateWeights(Weights weights) {
+        return firstViolation(
                 rule(weights.passing() < 1, "Passing must be greater than 0"),
                 rule(weights.warning() < 0, "Warning must be greater or equal than 0"),
                 rule(
@@ -131,7 +133,8 @@ public final class DefinitionValidator {
      * Validates that the tagged addresses for an IP version have that version. Consul reports this
      * error with status 500 instead of 400.
      */
-    public static Optional<String> taggedAddressFault(SortedMap<String, ServiceAddress> addresses) {
+    public static Optional<String> validateTaggedAddresses(
+            SortedMap<String, ServiceAddress> addresses) {
         return addresses.entrySet().stream()
                 .filter(each ->
                         switch (each.getKey()) {

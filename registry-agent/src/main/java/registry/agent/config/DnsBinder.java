@@ -36,26 +36,26 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
                 domain("alt_domain"),
                 recursors(),
                 randomRecursors(),
-                dns.duration("recursor_timeout"),
-                dns.flag("allow_stale"),
-                dns.duration("max_stale"),
-                ttl("dns_config.node_ttl", dns.duration("node_ttl")),
+                dns.getDuration("recursor_timeout"),
+                dns.getBoolean("allow_stale"),
+                dns.getDuration("max_stale"),
+                ttl("dns_config.node_ttl", dns.getDuration("node_ttl")),
                 serviceTtl(),
-                dns.flag("only_passing"),
-                dns.flag("enable_truncate"),
-                dns.flag("disable_compression"),
-                dns.flag("enable_additional_node_meta_txt"),
-                dns.whole("udp_answer_limit"),
-                dns.whole("a_record_limit"),
+                dns.getBoolean("only_passing"),
+                dns.getBoolean("enable_truncate"),
+                dns.getBoolean("disable_compression"),
+                dns.getBoolean("enable_additional_node_meta_txt"),
+                dns.getInt("udp_answer_limit"),
+                dns.getInt("a_record_limit"),
                 new Soa(
-                        soa.whole("refresh"),
-                        soa.whole("retry"),
-                        soa.whole("expire"),
-                        soa.whole("min_ttl")));
+                        soa.getInt("refresh"),
+                        soa.getInt("retry"),
+                        soa.getInt("expire"),
+                        soa.getInt("min_ttl")));
     }
 
     private boolean randomRecursors() {
-        String strategy = dns.text("recursor_strategy");
+        String strategy = dns.getString("recursor_strategy");
         throwIf(
                 !strategy.equals("sequential") && !strategy.equals("random"),
                 "dns_config.recursor_strategy: \"%s\", expected \"sequential\" or \"random\"",
@@ -64,7 +64,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
     }
 
     private String domain(String key) {
-        String text = settings.text(key).toLowerCase(Locale.ROOT);
+        String text = settings.getString(key).toLowerCase(Locale.ROOT);
         String domain = text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
         throwIf(
                 !domain.isEmpty() && !DOMAIN.matcher(domain).matches(),
@@ -75,8 +75,8 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
     }
 
     private List<InetSocketAddress> recursors() {
-        var texts = new ArrayList<>(settings.texts("recursors"));
-        String single = settings.text("recursor");
+        var texts = new ArrayList<>(settings.getStrings("recursors"));
+        String single = settings.getString("recursor");
         if (!single.isEmpty()) {
             texts.addFirst(single);
         }
@@ -94,9 +94,10 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
 
     private static InetSocketAddress recursor(String text) {
         try {
-            HostPort at = HostPort.parse(text, DNS_PORT);
-            if (IpAddresses.isIp(at.host()) && at.port() > 0) {
-                return new InetSocketAddress(InetAddress.ofLiteral(at.host()), at.port());
+            HostPort hostPort = HostPort.parse(text, DNS_PORT);
+            if (IpAddresses.isIp(hostPort.host()) && hostPort.port() > 0) {
+                return new InetSocketAddress(
+                        InetAddress.ofLiteral(hostPort.host()), hostPort.port());
             }
         } catch (IOException e) {
             // Fall through to the error for an invalid address.
@@ -107,7 +108,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
 
     private SortedMap<String, Duration> serviceTtl() {
         var all = new TreeMap<String, Duration>();
-        for (Map.Entry<String, String> entry : dns.textMap("service_ttl").entrySet()) {
+        for (Map.Entry<String, String> entry : dns.getStringMap("service_ttl").entrySet()) {
             String key = "dns_config.service_ttl." + entry.getKey();
             Duration duration;
             try {

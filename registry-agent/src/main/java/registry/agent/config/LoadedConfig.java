@@ -17,7 +17,7 @@ import registry.agent.config.ValueType.Section;
 public record LoadedConfig(
         AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
     /** Returns the keys that differ in {@code next} and take effect only after a restart. */
-    public List<String> changesForRestart(LoadedConfig next) {
+    public List<String> changesRequiringRestart(LoadedConfig next) {
         var changed = new ArrayList<String>();
         addChanges(SettingsTable.CONFIG, settings, next.settings, changed);
         return changed;

@@ -38,7 +38,7 @@ public record ServiceDefinition(
 
     /** Returns a copy with the given token, checks and weights. */
     public ServiceDefinition with(
-            String givenToken, List<CheckDefinition> givenChecks, Weights givenWeights) {
+            String newToken, List<CheckDefinition> newChecks, Weights newWeights) {
         return new ServiceDefinition(
                 id,
                 name,
@@ -49,11 +49,11 @@ public record ServiceDefinition(
                 locality,
                 meta,
                 taggedAddresses,
-                givenWeights,
+                newWeights,
                 enableTagOverride,
                 kind,
-                givenToken,
-                givenChecks,
+                newToken,
+                newChecks,
                 proxy,
                 connect);
     }

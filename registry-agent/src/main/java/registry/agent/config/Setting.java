@@ -13,11 +13,11 @@ record Setting(
         ValueType type,
         String range,
         boolean positive,
-        String absent,
+        String defaultValue,
         String flag,
         Effect effect,
         String since,
-        String meaning) {
+        String description) {
 
     enum Effect {
         STARTUP,
@@ -28,10 +28,10 @@ record Setting(
 
     /** Returns why the key is ignored or rejected, in a form that can end a sentence. */
     String reason() {
-        boolean isWord = meaning.length() > 1 && !Character.isUpperCase(meaning.charAt(1));
+        boolean isWord = description.length() > 1 && !Character.isUpperCase(description.charAt(1));
         return isWord
-                ? meaning.substring(0, 1).toLowerCase(Locale.ROOT) + meaning.substring(1)
-                : meaning;
+                ? description.substring(0, 1).toLowerCase(Locale.ROOT) + description.substring(1)
+                : description;
     }
 
     /**
@@ -40,18 +40,18 @@ record Setting(
      */
     long inRange(long value) {
         if (positive && value <= 0) {
-            return Long.parseLong(absent);
+            return Long.parseLong(defaultValue);
         }
-        String least = limit(0);
-        String most = limit(1);
-        boolean tooSmall = !least.isEmpty() && value < Long.parseLong(least);
-        boolean tooLarge = !most.isEmpty() && value > Long.parseLong(most);
+        String min = limit(0);
+        String max = limit(1);
+        boolean tooSmall = !min.isEmpty() && value < Long.parseLong(min);
+        boolean tooLarge = !max.isEmpty() && value > Long.parseLong(max);
         throwIf(
                 tooSmall || tooLarge,
                 "%s cannot be %d. Must be %s",
                 path,
                 value,
-                most.isEmpty() ? "at least " + least : "between " + least + " and " + most);
+                max.isEmpty() ? "at least " + min : "between " + min + " and " + max);
         return value;
     }
 
@@ -61,15 +61,15 @@ record Setting(
      */
     Duration inRange(Duration value) {
         if (positive && !value.isPositive()) {
-            return GoDuration.parse(absent);
+            return GoDuration.parse(defaultValue);
         }
-        String least = limit(0);
-        if (!least.isEmpty() && value.compareTo(GoDuration.parse(least)) < 0) {
+        String min = limit(0);
+        if (!min.isEmpty() && value.compareTo(GoDuration.parse(min)) < 0) {
             throw new ConfigException(
                     "%s must be >= %s, is %s"
                             .formatted(
                                     path,
-                                    GoDuration.format(GoDuration.parse(least)),
+                                    GoDuration.format(GoDuration.parse(min)),
                                     GoDuration.format(value)));
         }
         return value;

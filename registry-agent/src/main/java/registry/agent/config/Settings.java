@@ -33,16 +33,16 @@ record Settings(ObjectNode tree, Section section) {
      * objects are merged recursively.
      */
     static void merge(ObjectNode lower, ObjectNode upper) {
-        for (Map.Entry<String, JsonNode> member : upper.properties()) {
-            JsonNode below = lower.get(member.getKey());
-            if (below instanceof ObjectNode object
-                    && member.getValue() instanceof ObjectNode over) {
-                merge(object, over);
-            } else if (below instanceof ArrayNode list
-                    && member.getValue() instanceof ArrayNode more) {
+        for (Map.Entry<String, JsonNode> field : upper.properties()) {
+            JsonNode existing = lower.get(field.getKey());
+            if (existing instanceof ObjectNode object
+                    && field.getValue() instanceof ObjectNode override) {
+                merge(object, override);
+            } else if (existing instanceof ArrayNode list
+                    && field.getValue() instanceof ArrayNode more) {
                 list.addAll(more);
             } else {
-                lower.set(member.getKey(), member.getValue().deepCopy());
+                lower.set(field.getKey(), field.getValue().deepCopy());
             }
         }
     }
@@ -53,7 +53,7 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     private Setting setting(String key) {
-        Setting setting = section.keys().get(SettingsTable.spelling(key));
+        Setting setting = section.keys().get(SettingsTable.normalizeKey(key));
         if (setting == null) {
             throw new IllegalArgumentException("not in settings.txt: " + key);
         }
@@ -72,18 +72,18 @@ record Settings(ObjectNode tree, Section section) {
                 : new Settings(JsonNodeFactory.instance.objectNode(), type);
     }
 
-    String text(String key) {
+    String getString(String key) {
         Setting setting = setting(key);
-        return value(setting).asText(setting.absent());
+        return value(setting).asText(setting.defaultValue());
     }
 
-    String text(String key, String absent) {
-        String text = text(key);
-        return text.isEmpty() ? absent : text;
+    String getString(String key, String defaultValue) {
+        String text = getString(key);
+        return text.isEmpty() ? defaultValue : text;
     }
 
     @Nullable Path path(String key) {
-        String text = text(key);
+        String text = getString(key);
         return text.isEmpty() ? null : path(setting(key).path(), text);
     }
 
@@ -95,45 +95,45 @@ record Settings(ObjectNode tree, Section section) {
         }
     }
 
-    boolean flag(String key) {
-        return flag(key, Boolean.parseBoolean(setting(key).absent()));
+    boolean getBoolean(String key) {
+        return getBoolean(key, Boolean.parseBoolean(setting(key).defaultValue()));
     }
 
-    boolean flag(String key, boolean absent) {
-        return value(setting(key)).asBoolean(absent);
+    boolean getBoolean(String key, boolean defaultValue) {
+        return value(setting(key)).asBoolean(defaultValue);
     }
 
-    int whole(String key) {
-        return Math.clamp(size(key), Integer.MIN_VALUE, Integer.MAX_VALUE);
+    int getInt(String key) {
+        return Math.clamp(getLong(key), Integer.MIN_VALUE, Integer.MAX_VALUE);
     }
 
-    long size(String key) {
+    long getLong(String key) {
         Setting setting = setting(key);
         JsonNode value = value(setting);
         return setting.inRange(
-                value.isMissingNode() ? Long.parseLong(setting.absent()) : value.longValue());
+                value.isMissingNode() ? Long.parseLong(setting.defaultValue()) : value.longValue());
     }
 
     /** Returns a port, or -1 if it is disabled. */
-    int port(String key) {
+    int getPort(String key) {
         Setting setting = setting(key);
-        int port = value(setting).asInt(Integer.parseInt(setting.absent()));
+        int port = value(setting).asInt(Integer.parseInt(setting.defaultValue()));
         return port > 0 ? port : -1;
     }
 
-    Duration duration(String key) {
+    Duration getDuration(String key) {
         Setting setting = setting(key);
-        return setting.inRange(GoDuration.parse(text(key)));
+        return setting.inRange(GoDuration.parse(getString(key)));
     }
 
-    List<String> texts(String key) {
-        return texts(value(setting(key)));
+    List<String> getStrings(String key) {
+        return getStrings(value(setting(key)));
     }
 
-    SortedMap<String, String> textMap(String key) {
+    SortedMap<String, String> getStringMap(String key) {
         var map = new TreeMap<String, String>();
-        for (Map.Entry<String, JsonNode> member : value(setting(key)).properties()) {
-            map.put(member.getKey(), member.getValue().textValue());
+        for (Map.Entry<String, JsonNode> field : value(setting(key)).properties()) {
+            map.put(field.getKey(), field.getValue().textValue());
         }
         return map;
     }
@@ -152,7 +152,7 @@ record Settings(ObjectNode tree, Section section) {
         for (Setting setting : SettingsTable.settings(section)) {
             String key = setting.name();
             boolean isSet = has(key);
-            if (setting.effect() == Effect.IGNORED || !isSet && setting.absent().isEmpty()) {
+            if (setting.effect() == Effect.IGNORED || !isSet && setting.defaultValue().isEmpty()) {
                 continue;
             }
             String name = ConsulNamingStrategy.of(key);
@@ -169,9 +169,9 @@ record Settings(ObjectNode tree, Section section) {
                             .forEach(each ->
                                     all.set(each.getKey(), json(each.getValue(), map.of())));
                 }
-                case Scalar.BOOL -> json.put(name, flag(key));
-                case Scalar.INT -> json.put(name, whole(key));
-                case Scalar.DURATION -> json.put(name, GoDuration.format(duration(key)));
+                case Scalar.BOOL -> json.put(name, getBoolean(key));
+                case Scalar.INT -> json.put(name, getInt(key));
+                case Scalar.DURATION -> json.put(name, GoDuration.format(getDuration(key)));
                 default -> json.set(name, isSet ? value(setting) : null);
             }
         }
@@ -193,15 +193,15 @@ record Settings(ObjectNode tree, Section section) {
             all.put(singular, new Settings(one, of));
         }
         int index = 0;
-        for (JsonNode member : tree.path(plural)) {
-            all.put("%s[%d]".formatted(plural, index++), new Settings((ObjectNode) member, of));
+        for (JsonNode field : tree.path(plural)) {
+            all.put("%s[%d]".formatted(plural, index++), new Settings((ObjectNode) field, of));
         }
         return all;
     }
 
-    private static List<String> texts(JsonNode list) {
+    private static List<String> getStrings(JsonNode list) {
         var texts = new ArrayList<String>();
-        list.forEach(member -> texts.add(member.textValue()));
+        list.forEach(field -> texts.add(field.textValue()));
         return List.copyOf(texts);
     }
 }

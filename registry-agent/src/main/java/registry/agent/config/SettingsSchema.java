@@ -22,10 +22,10 @@ final class SettingsSchema {
     private final ObjectNode definitions = JsonNodeFactory.instance.objectNode();
 
     public static void main(String[] unused) {
-        System.out.writeBytes(Json.writePretty(new SettingsSchema().whole()));
+        System.out.writeBytes(Json.writePretty(new SettingsSchema().schema()));
     }
 
-    ObjectNode whole() {
+    ObjectNode schema() {
         ObjectNode schema = JsonNodeFactory.instance.objectNode();
         schema.put("$schema", "https://json-schema.org/draft/2020-12/schema");
         schema.put("title", "Configuration of registry agent");
@@ -38,8 +38,8 @@ final class SettingsSchema {
         ObjectNode schema = JsonNodeFactory.instance.objectNode().put("type", "object");
         ObjectNode properties = schema.putObject("properties");
         for (Setting setting : SettingsTable.settings(section)) {
-            ObjectNode property = json(form(setting));
-            if (!setting.meaning().isEmpty()) {
+            ObjectNode property = json(typeSchema(setting));
+            if (!setting.description().isEmpty()) {
                 property.put("description", description(setting));
             }
             properties.set(setting.name(), property);
@@ -53,13 +53,13 @@ final class SettingsSchema {
 
     private static String description(Setting setting) {
         return switch (setting.effect()) {
-            case STARTUP, RELOAD -> setting.meaning();
+            case STARTUP, RELOAD -> setting.description();
             case IGNORED -> "No effect: " + setting.reason() + ".";
             case REJECTED -> "Rejected: " + setting.reason() + ".";
         };
     }
 
-    private String form(Setting setting) {
+    private String typeSchema(Setting setting) {
         return switch (setting.type()) {
             case Section section -> reference(section);
             case Sections sections -> LIST.formatted(reference(sections.of()));
@@ -69,9 +69,9 @@ final class SettingsSchema {
                     "{\"type\":\"string\",\"pattern\":\"^-?([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$\"}";
             case Scalar.BOOL -> "{\"type\":\"boolean\"}";
             case Scalar.NUMBER -> "{\"type\":\"number\"}";
-            case Scalar.SERVICE_PORT -> whole("0..65535");
-            case Scalar.PORT -> whole("-1..65535");
-            case Scalar.INT -> whole(setting.range());
+            case Scalar.SERVICE_PORT -> integerSchema("0..65535");
+            case Scalar.PORT -> integerSchema("-1..65535");
+            case Scalar.INT -> integerSchema(setting.range());
             case Scalar.TEXTS -> LIST.formatted(TEXT);
             case Scalar.TEXT_MAP -> MAP.formatted(TEXT);
             case Scalar.TEXTS_MAP -> MAP.formatted(LIST.formatted(TEXT));
@@ -79,7 +79,7 @@ final class SettingsSchema {
         };
     }
 
-    private static String whole(String range) {
+    private static String integerSchema(String range) {
         return "{\"type\":\"integer\""
                 + range.replaceFirst("^(-?\\d+)\\.\\.", ",\"minimum\":$1,\"maximum\":")
                         .replaceFirst(",\"maximum\":$", "")

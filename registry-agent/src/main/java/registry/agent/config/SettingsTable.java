@@ -17,7 +17,7 @@ import registry.common.os.TextFiles;
 /** Parses {@code settings.txt}, whose header describes the format. */
 final class SettingsTable {
     private static final String RESOURCE = "settings.txt";
-    private static final String FREE_NAMES = ".*";
+    private static final String WILDCARD_SUFFIX = ".*";
 
     /** All keys that a configuration file may contain. */
     static final Section CONFIG = new SettingsTable().section("");
@@ -46,7 +46,7 @@ final class SettingsTable {
     }
 
     /** Normalizes a key for lookup in a section. */
-    static String spelling(String key) {
+    static String normalizeKey(String key) {
         return key.toLowerCase(Locale.ROOT).replace("_", "");
     }
 
@@ -57,21 +57,21 @@ final class SettingsTable {
             String[] spellings = line[0].split(" ", -1);
             Setting setting = setting(prefix, spellings[0], line);
             for (String spelling : spellings) {
-                keys.put(spelling(spelling), setting);
+                keys.put(normalizeKey(spelling), setting);
             }
         }
         for (String other : lines.keySet()) {
             String key = other.startsWith(prefix) ? other.substring(prefix.length()) : "";
             int dot = key.indexOf('.');
             key = dot < 0 ? key : key.substring(0, dot);
-            if (!key.isEmpty() && !keys.containsKey(spelling(key))) {
+            if (!key.isEmpty() && !keys.containsKey(normalizeKey(key))) {
                 String inner = prefix + key;
                 ValueType type =
-                        lines.containsKey(inner + FREE_NAMES)
-                                ? new SectionMap(section(inner + FREE_NAMES))
+                        lines.containsKey(inner + WILDCARD_SUFFIX)
+                                ? new SectionMap(section(inner + WILDCARD_SUFFIX))
                                 : section(inner);
                 keys.put(
-                        spelling(key),
+                        normalizeKey(key),
                         new Setting(inner, key, type, "", false, "", "", Effect.STARTUP, "", ""));
             }
         }

@@ -58,16 +58,16 @@ final class SourceReader {
                                 .map(entry -> entry.normalize().toString())
                                 .toList()
                         : List.of(path);
-        List<String> others = files.stream().filter(name -> !isRead(name)).toList();
-        if (!others.isEmpty()) {
+        List<String> skipped = files.stream().filter(name -> !hasKnownFormat(name)).toList();
+        if (!skipped.isEmpty()) {
             warnings.accept(
                     "skipping file%s %s, extension must be .hcl or .json, or config format must be set"
-                            .formatted(others.size() == 1 ? "" : "s", String.join(", ", others)));
+                            .formatted(skipped.size() == 1 ? "" : "s", String.join(", ", skipped)));
         }
-        return files.stream().filter(this::isRead).toList();
+        return files.stream().filter(this::hasKnownFormat).toList();
     }
 
-    private boolean isRead(String name) {
+    private boolean hasKnownFormat(String name) {
         return !format.isEmpty() || name.endsWith(".hcl") || name.endsWith(".json");
     }
 
@@ -126,15 +126,16 @@ final class SourceReader {
             JsonNode tree = READER.readTree(text);
             return tree.isMissingNode() ? JsonNodeFactory.instance.objectNode() : tree;
         } catch (JsonProcessingException e) {
-            String what = e instanceof JsonEOFException ? "unexpected end of JSON input" : fault(e);
+            String message =
+                    e instanceof JsonEOFException ? "unexpected end of JSON input" : describe(e);
             throw new ConfigException(
-                    "failed to parse %s: %s%s".formatted(name, what, place(e, text)));
+                    "failed to parse %s: %s%s".formatted(name, message, position(e, text)));
         } catch (IOException e) {
             throw new ConfigException("failed to parse %s: %s".formatted(name, e.getMessage()));
         }
     }
 
-    private static String fault(JsonProcessingException e) {
+    private static String describe(JsonProcessingException e) {
         String message = String.valueOf(e.getOriginalMessage());
         int details = message.indexOf(" (for ");
         message = details < 0 ? message : message.substring(0, details);
@@ -143,10 +144,10 @@ final class SourceReader {
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }
 
-    private static String place(JsonProcessingException e, byte[] text) {
-        boolean several = new String(text, StandardCharsets.UTF_8).strip().indexOf('\n') >= 0;
+    private static String position(JsonProcessingException e, byte[] text) {
+        boolean isMultiline = new String(text, StandardCharsets.UTF_8).strip().indexOf('\n') >= 0;
         var location = e.getLocation();
-        return several && location != null
+        return isMultiline && location != null
                 ? " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr())
                 : "";
     }

@@ -28,18 +28,18 @@ final class SourceValidator {
     private static final Pattern SECRET = Pattern.compile("encrypt$|token|secret|password|header");
 
     private final String source;
-    private final Consumer<Finding> findings;
+    private final Consumer<KeyUsage> usages;
     private final List<String> unknown = new ArrayList<>();
 
     /**
      * A key that a source sets. {@code isActive} is false if the value is the default or its
      * section is disabled.
      */
-    record Finding(String source, String path, Setting setting, boolean asks) {}
+    record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 
-    private SourceValidator(String source, Consumer<Finding> findings) {
+    private SourceValidator(String source, Consumer<KeyUsage> usages) {
         this.source = source;
-        this.findings = findings;
+        this.usages = usages;
     }
 
     /**
@@ -49,10 +49,10 @@ final class SourceValidator {
      *     Consul's format
      */
     static ObjectNode check(
-            String source, JsonNode raw, Section section, Consumer<Finding> findings) {
-        var tree = new SourceValidator(source, findings);
+            String source, JsonNode raw, Section section, Consumer<KeyUsage> usages) {
+        var tree = new SourceValidator(source, usages);
         if (!raw.isObject() && !raw.isNull()) {
-            throw tree.fault("", "%s, expected an object".formatted(show(raw)));
+            throw tree.parseError("", "%s, expected an object".formatted(describe(raw)));
         }
         ObjectNode checked = tree.section("", raw, section);
         throwIf(!tree.unknown.isEmpty(), "failed to parse %s: %s", source, tree.unknownKeys());
@@ -70,45 +70,52 @@ final class SourceValidator {
 
     private ObjectNode section(String path, JsonNode raw, Section section) {
         ObjectNode checked = JsonNodeFactory.instance.objectNode();
-        boolean isOff = !raw.path("enabled").asBoolean(true);
-        for (Map.Entry<String, JsonNode> member : raw.properties()) {
-            Setting setting = section.keys().get(SettingsTable.spelling(member.getKey()));
+        boolean isDisabled = !raw.path("enabled").asBoolean(true);
+        for (Map.Entry<String, JsonNode> entry : raw.properties()) {
+            Setting setting = section.keys().get(SettingsTable.normalizeKey(entry.getKey()));
             if (setting == null) {
-                String meant = SpellingSuggestions.of(member.getKey(), section.keys().keySet());
+                String suggestion = SpellingSuggestions.of(entry.getKey(), section.keys().keySet());
                 unknown.add(
-                        join(path, member.getKey())
-                                + (meant.isEmpty() ? "" : " (did you mean " + meant + "?)"));
-            } else if (!member.getValue().isNull()) {
-                String at = join(path, setting.name());
-                JsonNode value = value(at, member.getValue(), setting.type());
+                        join(path, entry.getKey())
+                                + (suggestion.isEmpty()
+                                        ? ""
+                                        : " (did you mean " + suggestion + "?)"));
+            } else if (!entry.getValue().isNull()) {
+                String location = join(path, setting.name());
+                JsonNode value = value(location, entry.getValue(), setting.type());
                 checked.set(setting.name(), value);
                 if (setting.type() instanceof Scalar) {
-                    findings.accept(
-                            new Finding(source, at, setting, !isOff && asks(setting, value)));
+                    usages.accept(
+                            new KeyUsage(
+                                    source,
+                                    location,
+                                    setting,
+                                    !isDisabled && isActive(setting, value)));
                 }
             }
         }
         return checked;
     }
 
-    private static boolean asks(Setting setting, JsonNode value) {
+    private static boolean isActive(Setting setting, JsonNode value) {
         if (value.isBoolean()) {
-            return value.booleanValue() != Boolean.parseBoolean(setting.absent());
+            return value.booleanValue() != Boolean.parseBoolean(setting.defaultValue());
         }
-        return asks(value) && (value.isContainerNode() || !value.asText().equals(setting.absent()));
+        return isActive(value)
+                && (value.isContainerNode() || !value.asText().equals(setting.defaultValue()));
     }
 
     /**
      * Returns whether a value enables anything. False, empty values and numbers that are not
      * positive do not.
      */
-    private static boolean asks(JsonNode value) {
+    private static boolean isActive(JsonNode value) {
         if (value.isContainerNode()) {
             // In Consul, an empty sidecar_service registers a sidecar with default settings.
             boolean hasSidecar =
                     value.hasNonNull("sidecar_service") || value.hasNonNull("SidecarService");
             return value.path("enabled").asBoolean(true)
-                    && (hasSidecar || value.valueStream().anyMatch(SourceValidator::asks));
+                    && (hasSidecar || value.valueStream().anyMatch(SourceValidator::isActive));
         }
         return value.isTextual()
                 ? !value.textValue().isEmpty()
@@ -141,12 +148,12 @@ final class SourceValidator {
         boolean several = raw.isArray() && (path.endsWith("service") || path.endsWith("check"));
         if (several && isHcl() && path.indexOf('.') < 0) {
             // This is Consul's message for repeated blocks.
-            throw fault(
+            throw parseError(
                     "",
                     "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
         }
         String hint = several ? " (use \"" + path + "s\" for a list)" : "";
-        throw fault(path, "%s, expected an object%s".formatted(show(raw), hint));
+        throw parseError(path, "%s, expected an object%s".formatted(describe(raw), hint));
     }
 
     private ArrayNode sections(String path, JsonNode raw, Section of) {
@@ -156,46 +163,49 @@ final class SourceValidator {
                 raw.isObject() && isHcl()
                         ? JsonNodeFactory.instance.arrayNode().add(raw)
                         : list(path, raw, "a list of objects");
-        for (JsonNode member : members) {
-            String at = "%s[%d]".formatted(path, checked.size());
-            checked.add(section(at, object(at, member), of));
+        for (JsonNode entry : members) {
+            String location = "%s[%d]".formatted(path, checked.size());
+            checked.add(section(location, object(location, entry), of));
         }
         return checked;
     }
 
     private ObjectNode sectionMap(String path, JsonNode raw, Section of) {
         ObjectNode checked = JsonNodeFactory.instance.objectNode();
-        for (Map.Entry<String, JsonNode> member : raw.properties()) {
-            String at = join(path, member.getKey());
-            checked.set(member.getKey(), section(at, object(at, unwrapped(member.getValue())), of));
+        for (Map.Entry<String, JsonNode> entry : raw.properties()) {
+            String location = join(path, entry.getKey());
+            checked.set(
+                    entry.getKey(),
+                    section(location, object(location, unwrapped(entry.getValue())), of));
         }
         return checked;
     }
 
     private JsonNode scalar(String path, JsonNode raw, Scalar shape) {
-        boolean fits =
+        boolean matches =
                 switch (shape) {
                     case TEXT -> raw.isTextual();
                     case BOOL -> raw.isBoolean();
-                    case INT -> isWhole(raw);
+                    case INT -> isInteger(raw);
                     case NUMBER -> raw.isNumber();
                     case SERVICE_PORT ->
-                            isWhole(raw) && raw.longValue() >= 0 && raw.longValue() <= 65535;
-                    case PORT -> isWhole(raw) && raw.longValue() <= 65535;
+                            isInteger(raw) && raw.longValue() >= 0 && raw.longValue() <= 65535;
+                    case PORT -> isInteger(raw) && raw.longValue() <= 65535;
                     case DURATION -> raw.isTextual() && isDuration(path, raw.textValue());
                     case ANY -> true;
                     case TEXTS, TEXT_MAP, TEXTS_MAP -> true;
                 };
-        if (!fits) {
-            throw fault(path, "%s, expected %s".formatted(show(path, raw), shape.words()));
+        if (!matches) {
+            throw parseError(
+                    path, "%s, expected %s".formatted(describe(path, raw), shape.description()));
         }
         switch (shape) {
-            case TEXTS -> texts(path, list(path, raw, shape.words()));
+            case TEXTS -> texts(path, list(path, raw, shape.description()));
             case TEXT_MAP -> texts(path, object(path, raw));
             case TEXTS_MAP -> {
-                for (Map.Entry<String, JsonNode> member : object(path, raw).properties()) {
-                    String at = join(path, member.getKey());
-                    texts(at, list(at, member.getValue(), Scalar.TEXTS.words()));
+                for (Map.Entry<String, JsonNode> entry : object(path, raw).properties()) {
+                    String location = join(path, entry.getKey());
+                    texts(location, list(location, entry.getValue(), Scalar.TEXTS.description()));
                 }
             }
             default -> {}
@@ -203,7 +213,7 @@ final class SourceValidator {
         return raw;
     }
 
-    private static boolean isWhole(JsonNode raw) {
+    private static boolean isInteger(JsonNode raw) {
         return (raw.isIntegralNumber() || raw.canConvertToExactIntegral())
                 && raw.canConvertToLong();
     }
@@ -213,46 +223,46 @@ final class SourceValidator {
             GoDuration.parse(text);
             return true;
         } catch (IllegalArgumentException e) {
-            throw fault(path, String.valueOf(e.getMessage()));
+            throw parseError(path, String.valueOf(e.getMessage()));
         }
     }
 
     private JsonNode list(String path, JsonNode raw, String expected) {
         if (!raw.isArray()) {
-            throw fault(path, "%s, expected %s".formatted(show(raw), expected));
+            throw parseError(path, "%s, expected %s".formatted(describe(raw), expected));
         }
         return raw;
     }
 
     private void texts(String path, JsonNode container) {
         int index = 0;
-        for (JsonNode member : container) {
-            if (!member.isTextual()) {
-                throw fault(path, "%s, expected a string".formatted(show(path, member)));
+        for (JsonNode entry : container) {
+            if (!entry.isTextual()) {
+                throw parseError(path, "%s, expected a string".formatted(describe(path, entry)));
             }
             index++;
         }
         if (index > 10_000) {
-            throw fault(path, "%d elements, expected at most 10000".formatted(index));
+            throw parseError(path, "%d elements, expected at most 10000".formatted(index));
         }
     }
 
-    private ConfigException fault(String path, String what) {
-        String at = path.isEmpty() ? source : source + ": " + path;
-        return new ConfigException("failed to parse %s: %s".formatted(at, what));
+    private ConfigException parseError(String path, String message) {
+        String location = path.isEmpty() ? source : source + ": " + path;
+        return new ConfigException("failed to parse %s: %s".formatted(location, message));
     }
 
-    private static String show(String path, JsonNode value) {
+    private static String describe(String path, JsonNode value) {
         return value.isValueNode() && SECRET.matcher(path).find()
                 ? "a value of another type"
-                : show(value);
+                : describe(value);
     }
 
     /**
      * Describes a value for an error message: a scalar as it was written, truncated if long, and a
      * container by its type.
      */
-    private static String show(JsonNode value) {
+    private static String describe(JsonNode value) {
         return switch (value.getNodeType()) {
             case ARRAY -> "a list";
             case OBJECT -> "an object";

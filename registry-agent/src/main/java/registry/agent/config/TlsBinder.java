@@ -21,24 +21,25 @@ record TlsBinder(Settings settings) {
     private static final Pattern COMMAS = Pattern.compile("[,\\s]+");
 
     TransportTls.Config rpc(String domain) {
-        boolean autoEncrypt = settings.section("auto_encrypt").flag("tls");
-        boolean hostname = of(RPC, "verify_server_hostname").flag("verify_server_hostname");
+        boolean autoEncrypt = settings.section("auto_encrypt").getBoolean("tls");
+        boolean hostname =
+                sectionWith(RPC, "verify_server_hostname").getBoolean("verify_server_hostname");
         var tls =
                 new TransportTls.Config(
                         ca(RPC),
-                        of(RPC, "cert_file").path("cert_file"),
-                        of(RPC, "key_file").path("key_file"),
-                        of(RPC, "verify_incoming").flag("verify_incoming")
-                                || settings.flag("verify_incoming_rpc"),
-                        settings.section("auto_encrypt").flag("allow_tls"),
-                        of(RPC, "verify_outgoing").flag("verify_outgoing")
+                        sectionWith(RPC, "cert_file").path("cert_file"),
+                        sectionWith(RPC, "key_file").path("key_file"),
+                        sectionWith(RPC, "verify_incoming").getBoolean("verify_incoming")
+                                || settings.getBoolean("verify_incoming_rpc"),
+                        settings.section("auto_encrypt").getBoolean("allow_tls"),
+                        sectionWith(RPC, "verify_outgoing").getBoolean("verify_outgoing")
                                 || hostname
                                 || autoEncrypt,
                         hostname ? "server." + domain : "",
                         onlyTls13(RPC),
                         cipherSuites(RPC));
         requirePair(tls.certificate(), tls.key());
-        boolean listens = settings.flag("server") || !autoEncrypt;
+        boolean listens = settings.getBoolean("server") || !autoEncrypt;
         throwIf(
                 listens && tls.verifyIncoming() && (tls.ca() == null || tls.certificate() == null),
                 "verify_incoming set, and no CA certificate (ca_file) or no cert/key pair (cert_file, key_file) provided!");
@@ -54,17 +55,17 @@ record TlsBinder(Settings settings) {
                 new Https(
                         addresses,
                         files(HTTPS),
-                        of(HTTPS, "verify_incoming").flag("verify_incoming")
-                                || settings.flag("verify_incoming_https"),
+                        sectionWith(HTTPS, "verify_incoming").getBoolean("verify_incoming")
+                                || settings.getBoolean("verify_incoming_https"),
                         onlyTls13(HTTPS),
                         cipherSuites(HTTPS),
-                        settings.section("limits").duration("https_handshake_timeout"));
+                        settings.section("limits").getDuration("https_handshake_timeout"));
         requirePair(https.files().certificate(), https.files().key());
-        boolean asked =
-                settings.flag("verify_incoming_https")
-                        || settings.section("tls").section(HTTPS).flag("verify_incoming");
+        boolean verifyRequested =
+                settings.getBoolean("verify_incoming_https")
+                        || settings.section("tls").section(HTTPS).getBoolean("verify_incoming");
         throwIf(
-                addresses.isEmpty() && asked,
+                addresses.isEmpty() && verifyRequested,
                 "verify_incoming_https is set, but HTTPS is disabled: set ports.https, "
                         + "and set ports.http to -1 when all clients use HTTPS");
         throwIf(
@@ -74,14 +75,14 @@ record TlsBinder(Settings settings) {
     }
 
     TlsFiles checks() {
-        return settings.flag("enable_agent_tls_for_checks") ? files(RPC) : TlsFiles.NONE;
+        return settings.getBoolean("enable_agent_tls_for_checks") ? files(RPC) : TlsFiles.NONE;
     }
 
     private TlsFiles files(String protocol) {
         return new TlsFiles(
                 TlsFile.of("ca_file", ca(protocol)),
-                TlsFile.of("cert_file", of(protocol, "cert_file").path("cert_file")),
-                TlsFile.of("key_file", of(protocol, "key_file").path("key_file")));
+                TlsFile.of("cert_file", sectionWith(protocol, "cert_file").path("cert_file")),
+                TlsFile.of("key_file", sectionWith(protocol, "key_file").path("key_file")));
     }
 
     private static void requirePair(@Nullable Object certificate, @Nullable Object key) {
@@ -91,25 +92,26 @@ record TlsBinder(Settings settings) {
     }
 
     private @Nullable Path ca(String protocol) {
-        Path file = of(protocol, "ca_file").path("ca_file");
-        return file == null ? of(protocol, "ca_path").path("ca_path") : file;
+        Path file = sectionWith(protocol, "ca_file").path("ca_file");
+        return file == null ? sectionWith(protocol, "ca_path").path("ca_path") : file;
     }
 
     /** Returns the section with the highest precedence that sets the key. */
-    private Settings of(String protocol, String key) {
+    private Settings sectionWith(String protocol, String key) {
         Settings tls = settings.section("tls");
-        Settings own = tls.section(protocol);
+        Settings specific = tls.section(protocol);
         Settings defaults = tls.section("defaults");
-        return own.has(key) ? own : defaults.has(key) ? defaults : settings;
+        return specific.has(key) ? specific : defaults.has(key) ? defaults : settings;
     }
 
     private List<String> cipherSuites(String protocol) {
-        String text = of(protocol, "tls_cipher_suites").text("tls_cipher_suites").strip();
+        String text =
+                sectionWith(protocol, "tls_cipher_suites").getString("tls_cipher_suites").strip();
         return text.isEmpty() ? List.of() : List.of(COMMAS.split(text));
     }
 
     private boolean onlyTls13(String protocol) {
-        String version = of(protocol, "tls_min_version").text("tls_min_version");
+        String version = sectionWith(protocol, "tls_min_version").getString("tls_min_version");
         return switch (version) {
             case "", "tls10", "tls11", "tls12", "TLSv1_0", "TLSv1_1", "TLSv1_2", "TLS_AUTO" ->
                     false;

@@ -21,15 +21,15 @@ sealed interface ValueType {
         /** Any value. It is validated elsewhere or ignored. */
         ANY("anything");
 
-        private final String words;
+        private final String description;
 
-        Scalar(String words) {
-            this.words = words;
+        Scalar(String description) {
+            this.description = description;
         }
 
         /** Returns the description of the type for error messages. */
-        String words() {
-            return words;
+        String description() {
+            return description;
         }
     }
 

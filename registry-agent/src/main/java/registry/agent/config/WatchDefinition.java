@@ -1,6 +1,6 @@
 package registry.agent.config;
 
-import static registry.agent.config.DefinitionValidator.firstBroken;
+import static registry.agent.config.DefinitionValidator.firstViolation;
 import static registry.agent.config.DefinitionValidator.rule;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -36,15 +36,15 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                     "event", Set.of("name"));
 
     /** The required parameter of each watch type. */
-    private static final Map<String, String> NEEDED =
+    private static final Map<String, String> REQUIRED =
             Map.of("key", "key", "keyprefix", "prefix", "service", "service");
 
     /**
      * Returns the first error in the parameters, if any. A missing handler is not an error here.
      */
-    public Optional<String> fault() {
+    public Optional<String> validate() {
         Set<String> known = PARAMETERS.getOrDefault(type, Set.of());
-        String needed = NEEDED.get(type);
+        String required = REQUIRED.get(type);
         List<String> invalid =
                 parameters
                         .propertyStream()
@@ -55,15 +55,15 @@ public record WatchDefinition(String type, ObjectNode parameters) {
         String handler = parameters.path("handler_type").asText("script");
         boolean isHttp = handler.equals("http");
         String url = parameters.path("http_handler_config").path("path").asText("");
-        return firstBroken(
+        return firstViolation(
                 rule(type.isEmpty(), "Watch type must be specified"),
                 rule(
                         type.equals("agent_service"),
                         "The watch type agent_service is not available in this version"),
                 rule(!PARAMETERS.containsKey(type), "Unsupported watch type: " + type),
                 rule(
-                        needed != null && parameters.path(needed).asText("").isEmpty(),
-                        "Must specify a single " + needed + " to watch"),
+                        required != null && parameters.path(required).asText("").isEmpty(),
+                        "Must specify a single " + required + " to watch"),
                 rule(
                         type.equals("checks")
                                 && parameters.has("service")

@@ -187,7 +187,7 @@ record DefinitionLoader(
     }
 
     void validate(ServiceDefinition service, List<CheckDefinition> checks, Source source) {
-        DefinitionValidator.taggedAddressFault(service.taggedAddresses())
+        DefinitionValidator.validateTaggedAddresses(service.taggedAddresses())
                 .ifPresent(error -> {
                     throw ApiException.rejected(error);
                 });

@@ -275,7 +275,7 @@ class ConfigLoaderTest {
         sources.write(
                 "a.json",
                 "{\"ports\": {\"http\": 2}, \"log_level\": \"warn\", \"domain\": \"a\", \"service\": {\"name\": \"x\"}}");
-        assertThat(before.changesForRestart(sources.load())).containsExactly("ports.http");
+        assertThat(before.changesRequiringRestart(sources.load())).containsExactly("ports.http");
     }
 
     // Definitions
@@ -886,7 +886,7 @@ class ConfigLoaderTest {
                 .write("d/c.json", "{\"service\": {\"name\": \"db\"}}");
         ConfigLoader.Report report =
                 ConfigLoader.report(List.of(directory.resolve("d").toString()), "");
-        assertThat(report.refused())
+        assertThat(report.rejected())
                 .singleElement()
                 .asString()
                 .contains("b.json", "services[0].prt");
@@ -894,7 +894,7 @@ class ConfigLoaderTest {
                 .singleElement()
                 .asString()
                 .contains("a.hcl: connect has no effect");
-        assertThat(report.honoured())
+        assertThat(report.supported())
                 .anySatisfy(line -> assertThat(line).endsWith("a.hcl: bind_addr"))
                 .anySatisfy(line -> assertThat(line).endsWith("c.json: service.name"));
     }

@@ -20,9 +20,9 @@ class DefinitionValidatorTest {
         for (int n = 0; n < 64; n++) {
             meta.put("k" + n, "v");
         }
-        assertThat(MetadataValidator.fault(meta)).isEmpty();
+        assertThat(MetadataValidator.validationError(meta)).isEmpty();
         meta.put("k64", "v");
-        assertThat(MetadataValidator.fault(meta))
+        assertThat(MetadataValidator.validationError(meta))
                 .contains("Node metadata cannot contain more than 64 key/value pairs");
     }
 
@@ -35,21 +35,26 @@ class DefinitionValidatorTest {
                 "consul-x | Key prefix 'consul-' is reserved for internal use"
             })
     void metadataKeysAreLimited(String key, String reason) {
-        assertThat(MetadataValidator.fault(new TreeMap<>(Map.of(key, "v"))))
+        assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of(key, "v"))))
                 .contains("Couldn't load metadata pair ('%s', 'v'): %s".formatted(key, reason));
     }
 
     @Test
     void metadataLengthsAreLimited() {
-        assertThat(MetadataValidator.fault(new TreeMap<>(Map.of("user.name", "ops")))).isEmpty();
-        assertThat(MetadataValidator.fault(new TreeMap<>(Map.of("k".repeat(128), "v".repeat(512)))))
+        assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of("user.name", "ops"))))
                 .isEmpty();
         assertThat(
-                        MetadataValidator.fault(new TreeMap<>(Map.of("k".repeat(129), "v")))
+                        MetadataValidator.validationError(
+                                new TreeMap<>(Map.of("k".repeat(128), "v".repeat(512)))))
+                .isEmpty();
+        assertThat(
+                        MetadataValidator.validationError(
+                                        new TreeMap<>(Map.of("k".repeat(129), "v")))
                                 .orElseThrow())
                 .endsWith("Key is too long (limit: 128 characters)");
         assertThat(
-                        MetadataValidator.fault(new TreeMap<>(Map.of("k", "v".repeat(513))))
+                        MetadataValidator.validationError(
+                                        new TreeMap<>(Map.of("k", "v".repeat(513))))
                                 .orElseThrow())
                 .endsWith("Value is too long (limit: 512 characters)");
     }
@@ -64,7 +69,7 @@ class DefinitionValidatorTest {
                 "70000 | 0 | DNS Weight must be between 0 and 65535"
             })
     void weightsAreLimited(int passing, int warning, String fault) {
-        assertThat(DefinitionValidator.weightsFault(new Weights(passing, warning)).orElse(""))
+        assertThat(DefinitionValidator.validateWeights(new Weights(passing, warning)).orElse(""))
                 .isEqualTo(fault);
     }
 
@@ -79,7 +84,8 @@ class DefinitionValidatorTest {
             })
     void taggedAddressesKeepTheirPromise(String tag, String address, String fault) {
         var addresses = new TreeMap<>(Map.of(tag, new ServiceAddress(address, 1)));
-        assertThat(DefinitionValidator.taggedAddressFault(addresses).orElse("")).isEqualTo(fault);
+        assertThat(DefinitionValidator.validateTaggedAddresses(addresses).orElse(""))
+                .isEqualTo(fault);
     }
 
     @ParameterizedTest

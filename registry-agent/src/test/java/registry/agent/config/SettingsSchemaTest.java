@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class SettingsSchemaTest {
     @Test
     void describesRangesAndReferencesSharedDefinitions() {
-        JsonNode schema = new SettingsSchema().whole();
+        JsonNode schema = new SettingsSchema().schema();
         assertThat(schema.at("/properties/performance/properties/raft_multiplier").toString())
                 .startsWith("{\"type\":\"integer\",\"minimum\":1,\"maximum\":10,");
         assertThat(schema.at("/properties/services/items/$ref").asText())

@@ -202,7 +202,7 @@ class ParserComplexityTest {
     }
 
     private static void service(String text) {
-        DefinitionValidator.serviceFault(
+        DefinitionValidator.validateService(
                 RequestBodyDecoder.read(text.getBytes(UTF_8), ServiceDefinitionParser::service));
     }
 

@@ -50,7 +50,7 @@ public record AclEndpoint(
         StateTokenResolver tokens,
         Path dataDir,
         Consensus consensus,
-        Supplier<@Nullable AclReplicator> copier) {
+        Supplier<@Nullable AclReplicator> replicator) {
     private static final Permission READ = Permission.read(Resource.ACL, "");
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
@@ -62,7 +62,7 @@ public record AclEndpoint(
 
     /** The internal route that returns the {@link AclDenials} of the responding server. */
     public static final ServerRoute<AclEndpoint> DENIALS =
-            read("ACL.Refusals", READ, (_, _) -> refusals());
+            read("ACL.Refusals", READ, (_, _) -> denials());
 
     /**
      * The internal route that returns the tokens, policies and roles for replication to another
@@ -89,55 +89,59 @@ public record AclEndpoint(
                             "authmethod"),
                     read("/v1/acl/policies", READ, (_, _) -> policies()),
                     read("/v1/acl/roles", READ, (_, request) -> roles(request), "policy"),
-                    change("PUT", "/v1/acl/token", AclTables.TOKENS, AclRequestParser::createToken),
-                    change(
+                    mutation(
+                            "PUT",
+                            "/v1/acl/token",
+                            AclTables.TOKENS,
+                            AclRequestParser::createToken),
+                    mutation(
                             "PUT",
                             "/v1/acl/token/",
                             AclTables.TOKENS,
                             AclRequestParser::updateToken),
-                    change(
+                    mutation(
                             "PUT",
                             "/v1/acl/token/*/clone",
                             AclTables.TOKENS,
                             AclRequestParser::cloneToken),
-                    change(
+                    mutation(
                             "DELETE",
                             "/v1/acl/token/",
                             AclTables.TOKENS,
                             AclRequestParser::deleteToken),
-                    change(
+                    mutation(
                             "PUT",
                             "/v1/acl/policy",
                             AclTables.POLICIES,
                             AclRequestParser::putPolicy),
-                    change(
+                    mutation(
                             "PUT",
                             "/v1/acl/policy/",
                             AclTables.POLICIES,
                             AclRequestParser::putPolicy),
-                    change(
+                    mutation(
                             "DELETE",
                             "/v1/acl/policy/",
                             AclTables.POLICIES,
                             AclRequestParser::deletePolicy),
-                    change("PUT", "/v1/acl/role", AclTables.ROLES, AclRequestParser::putRole),
-                    change("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequestParser::putRole),
-                    change(
+                    mutation("PUT", "/v1/acl/role", AclTables.ROLES, AclRequestParser::putRole),
+                    mutation("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequestParser::putRole),
+                    mutation(
                             "DELETE",
                             "/v1/acl/role/",
                             AclTables.ROLES,
                             AclRequestParser::deleteRole),
                     write("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap),
                     leaderQuery("GET", "/v1/acl/replication", AclEndpoint::replication),
-                    write("PUT", "/v1/acl/replication", AclEndpoint::accept),
+                    write("PUT", "/v1/acl/replication", AclEndpoint::acceptPrimary),
                     leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
                     leaderQuery("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
-                    leaderQuery("GET", "/v1/acl/auth-methods", AclEndpoint::none),
-                    leaderQuery("GET", "/v1/acl/binding-rules", AclEndpoint::none),
-                    leaderQuery("GET", "/v1/acl/", AclEndpoint::absent),
-                    leaderQuery("PUT", "/v1/acl/", AclEndpoint::absent),
-                    leaderQuery("POST", "/v1/acl/", AclEndpoint::absent),
-                    leaderQuery("DELETE", "/v1/acl/", AclEndpoint::absent),
+                    leaderQuery("GET", "/v1/acl/auth-methods", AclEndpoint::emptyList),
+                    leaderQuery("GET", "/v1/acl/binding-rules", AclEndpoint::emptyList),
+                    leaderQuery("GET", "/v1/acl/", AclEndpoint::unsupported),
+                    leaderQuery("PUT", "/v1/acl/", AclEndpoint::unsupported),
+                    leaderQuery("POST", "/v1/acl/", AclEndpoint::unsupported),
+                    leaderQuery("DELETE", "/v1/acl/", AclEndpoint::unsupported),
                     GRANT,
                     DENIALS,
                     REPLICATION_SOURCE);
@@ -145,13 +149,13 @@ public record AclEndpoint(
     private static final List<String> TOKEN_FILTERS =
             List.of("policy", "role", "servicename", "authmethod");
 
-    private static final int MOST_RIGHTS = 64;
+    private static final int MAX_AUTHORIZATIONS = 64;
 
     /**
      * The first path segments of the legacy ACL API, which Consul deprecated in 1.4 and removed in
      * 1.11.
      */
-    private static final Set<String> LEGACY =
+    private static final Set<String> LEGACY_PATHS =
             Set.of("create", "update", "destroy", "info", "clone", "list", "rules");
 
     private void requireEnabled() {
@@ -168,14 +172,14 @@ public record AclEndpoint(
      */
     private static ServerRoute<AclEndpoint> read(
             String path,
-            @Nullable Permission right,
+            @Nullable Permission permission,
             BiFunction<AclEndpoint, ServerRequest, ReadPlan> handler,
             String... params) {
         return ServerRoute.unfilteredQuery(
                 path,
                 (_, _, caller, _) -> {
-                    if (right != null) {
-                        caller.require(right);
+                    if (permission != null) {
+                        caller.require(permission);
                     }
                 },
                 (endpoint, request) -> {
@@ -216,29 +220,29 @@ public record AclEndpoint(
      *
      * @param parser the {@link AclRequestParser} method that parses the request
      */
-    private static ServerRoute<AclEndpoint> change(
+    private static ServerRoute<AclEndpoint> mutation(
             String method,
             String path,
             TableDef<?> table,
-            BiFunction<State, ServerRequest, Supplier<AclOp<?>>> reader) {
+            BiFunction<State, ServerRequest, Supplier<AclOp<?>>> parser) {
         return write(
                 method,
                 path,
                 (endpoint, state, caller, request) -> {
-                    Supplier<AclOp<?>> change = reader.apply(state, request);
+                    Supplier<AclOp<?>> command = parser.apply(state, request);
                     caller.require(WRITE);
-                    AclReplicator primary = endpoint.copier.get();
-                    return primary == null || isOwn(state, table, request.name(), change)
-                            ? ApiResponse.json(request, endpoint.propose(change.get()))
-                            : primary.passOn(request);
+                    AclReplicator primary = endpoint.replicator.get();
+                    return primary == null || isLocal(state, table, request.name(), command)
+                            ? ApiResponse.json(request, endpoint.propose(command.get()))
+                            : primary.forwardToPrimary(request);
                 });
     }
 
-    private static boolean isOwn(
+    private static boolean isLocal(
             State state, TableDef<?> table, String id, Supplier<AclOp<?>> change) {
         return id.isEmpty()
                 ? change.get() instanceof AclOp.CreateToken(AclToken token, _) && token.local()
-                : ReplicatedAclTable.isOwn(state, table, Keys.fold(id));
+                : ReplicatedAclTable.isLocal(state, table, Keys.fold(id));
     }
 
     /** Proposes a command and returns the stored object, or {@code true} for a deletion. */
@@ -251,11 +255,11 @@ public record AclEndpoint(
      * {@code ID}.
      */
     ApiResponse bootstrap(State state, Authorizer caller, ServerRequest request) {
-        AclReplicator now = copier.get();
-        if (now != null) {
+        AclReplicator activeReplicator = replicator.get();
+        if (activeReplicator != null) {
             throw ApiException.rejected(
                     "ACLs must be bootstrapped in the primary datacenter "
-                            + now.status().sourceDatacenter());
+                            + activeReplicator.status().sourceDatacenter());
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
         AclOp.Bootstrap op = AclRequestParser.bootstrap(request, resetFile);
@@ -276,21 +280,23 @@ public record AclEndpoint(
     }
 
     ApiResponse replication(State state, Authorizer caller, ServerRequest request) {
-        AclReplicator now = copier.get();
-        return ApiResponse.json(request, now == null ? AclReplication.NONE : now.status());
+        AclReplicator activeReplicator = replicator.get();
+        return ApiResponse.json(
+                request,
+                activeReplicator == null ? AclReplication.NONE : activeReplicator.status());
     }
 
     /**
      * Confirms that replication may continue although the primary datacenter is now a different
      * cluster.
      */
-    ApiResponse accept(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse acceptPrimary(State state, Authorizer caller, ServerRequest request) {
         caller.require(WRITE);
-        AclReplicator now = copier.get();
-        if (now == null) {
+        AclReplicator activeReplicator = replicator.get();
+        if (activeReplicator == null) {
             throw ApiException.rejected("ACL replication is not enabled in this datacenter");
         }
-        now.accept();
+        activeReplicator.acceptPrimary();
         return ApiResponse.json(request, true);
     }
 
@@ -298,51 +304,53 @@ public record AclEndpoint(
         return ApiResponse.json(request, PolicyTemplates.all());
     }
 
-    ApiResponse none(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse emptyList(State state, Authorizer caller, ServerRequest request) {
         return ApiResponse.json(request, List.of());
     }
 
-    ApiResponse absent(State state, Authorizer caller, ServerRequest request) {
-        return LEGACY.contains(request.name().split("/", 2)[0])
+    ApiResponse unsupported(State state, Authorizer caller, ServerRequest request) {
+        return LEGACY_PATHS.contains(request.name().split("/", 2)[0])
                 ? ApiResponse.text(410, "The legacy ACL API was removed in Consul 1.11")
                 : ApiResponse.text(404, "Unknown ACL endpoint. Auth methods are not supported");
     }
 
     /** A permission to check and, in the response, whether the token has it. */
-    private record Question(
+    private record AuthorizationCheck(
             String resource, String segment, String access, @Nullable Boolean allow) {
-        Question answered(CompiledPolicy rules) {
-            Resource known = Resource.of(resource).orElse(null);
-            AccessLevel wanted = AccessLevel.of(access).orElse(null);
-            return new Question(
+        AuthorizationCheck evaluate(CompiledPolicy rules) {
+            Resource parsedResource = Resource.of(resource).orElse(null);
+            AccessLevel accessLevel = AccessLevel.of(access).orElse(null);
+            return new AuthorizationCheck(
                     resource,
                     segment,
                     access,
-                    known != null
-                            && wanted != null
-                            && wanted != AccessLevel.DENY
-                            && rules.allows(new Permission(known, wanted, segment)));
+                    parsedResource != null
+                            && accessLevel != null
+                            && accessLevel != AccessLevel.DENY
+                            && rules.allows(new Permission(parsedResource, accessLevel, segment)));
         }
     }
 
-    private static void refuseTooMany(int questions) {
-        if (questions > MOST_RIGHTS) {
+    private static void checkAuthorizationCount(int count) {
+        if (count > MAX_AUTHORIZATIONS) {
             throw ApiException.badRequest(
                     "Refusing to process more than %d authorizations at once"
-                            .formatted(MOST_RIGHTS));
+                            .formatted(MAX_AUTHORIZATIONS));
         }
     }
 
     ApiResponse authorize(State state, Authorizer caller, ServerRequest request) {
-        List<Question> questions =
+        List<AuthorizationCheck> checks =
                 RequestBodyDecoder.readList(
-                        request.body(), Question.class, AclEndpoint::refuseTooMany);
+                        request.body(),
+                        AuthorizationCheck.class,
+                        AclEndpoint::checkAuthorizationCount);
         return ApiResponse.json(
-                request, questions.stream().map(each -> each.answered(caller.rules())).toList());
+                request, checks.stream().map(each -> each.evaluate(caller.rules())).toList());
     }
 
-    private static ReadPlan read(String scope, ReadPlan.ForCaller answer) {
-        return ReadPlan.of(scope, answer).uncached();
+    private static ReadPlan read(String scope, ReadPlan.ForCaller query) {
+        return ReadPlan.of(scope, query).uncached();
     }
 
     /**
@@ -359,20 +367,21 @@ public record AclEndpoint(
                 AclTables.TOKENS.name(),
                 (state, caller) ->
                         AclTables.tokens(state).stream()
-                                .map(token -> AclObjects.shown(state, token))
-                                .filter(token -> isWanted(token, request))
-                                .map(token -> caller.allows(WRITE) ? token : hidden(token))
+                                .map(token -> AclObjects.toResponseJson(state, token))
+                                .filter(token -> matchesFilters(token, request))
+                                .map(token -> caller.allows(WRITE) ? token : hideSecret(token))
                                 .toList());
     }
 
-    private static boolean isWanted(ObjectNode token, ServerRequest request) {
+    private static boolean matchesFilters(ObjectNode token, ServerRequest request) {
         return request.first("authmethod").isEmpty()
-                && has(token, "Policies", "ID", request.first("policy"))
-                && has(token, "Roles", "ID", request.first("role"))
-                && has(token, "ServiceIdentities", "ServiceName", request.first("servicename"));
+                && listContains(token, "Policies", "ID", request.first("policy"))
+                && listContains(token, "Roles", "ID", request.first("role"))
+                && listContains(
+                        token, "ServiceIdentities", "ServiceName", request.first("servicename"));
     }
 
-    private static ObjectNode hidden(ObjectNode token) {
+    private static ObjectNode hideSecret(ObjectNode token) {
         return token.put("SecretID", "<hidden>");
     }
 
@@ -380,12 +389,14 @@ public record AclEndpoint(
      * Returns whether {@code expected} is empty or equals {@code field} of an element of the list
      * {@code listName}.
      */
-    private static boolean has(JsonNode object, String member, String field, String wanted) {
-        return wanted.isEmpty() || object.path(member).findValuesAsText(field).contains(wanted);
+    private static boolean listContains(
+            JsonNode object, String listName, String field, String expected) {
+        return expected.isEmpty()
+                || object.path(listName).findValuesAsText(field).contains(expected);
     }
 
     /** Returns the object, or a 403 response if it is null. Source: Consul 1.9.8 */
-    private static Object found(@Nullable Object object) {
+    private static Object orNotFound(@Nullable Object object) {
         return object == null ? ApiResponse.text(403, "ACL not found") : object;
     }
 
@@ -396,8 +407,8 @@ public record AclEndpoint(
         return read(
                 AclTables.TOKENS.name(),
                 (state, caller) ->
-                        found(
-                                shown(
+                        orNotFound(
+                                renderToken(
                                         request,
                                         state,
                                         AclTables.token(state, accessorId),
@@ -409,32 +420,32 @@ public record AclEndpoint(
         return read(
                 AclTables.TOKENS.name(),
                 (state, _) ->
-                        found(
-                                shown(
+                        orNotFound(
+                                renderToken(
                                         request,
                                         state,
                                         AclTables.bySecret(state, request.token()),
                                         true)));
     }
 
-    private @Nullable ObjectNode shown(
+    private @Nullable ObjectNode renderToken(
             ServerRequest request, State state, @Nullable AclToken token, boolean withSecret) {
         if (token == null) {
             return null;
         }
-        ObjectNode shown = AclObjects.shown(state, token);
+        ObjectNode json = AclObjects.toResponseJson(state, token);
         if (!withSecret) {
-            hidden(shown);
+            hideSecret(json);
         }
         if (request.has("expanded")) {
-            shown.set("ExpandedPolicies", Json.mapper().valueToTree(tokens.policies(state, token)));
-            shown.put("AgentACLDefaultPolicy", config.defaultPolicy().toString());
+            json.set("ExpandedPolicies", Json.mapper().valueToTree(tokens.policies(state, token)));
+            json.put("AgentACLDefaultPolicy", config.defaultPolicy().toString());
         }
-        return shown;
+        return json;
     }
 
     /** Returns the permissions that this server has denied, or has only warned about. */
-    private static ReadPlan refusals() {
+    private static ReadPlan denials() {
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());
     }
 
@@ -466,7 +477,7 @@ public record AclEndpoint(
                 (state, _) ->
                         state.table(AclTables.POLICIES).rows().values().stream()
                                 .map(policy -> {
-                                    ObjectNode listed = AclObjects.shown(state, policy);
+                                    ObjectNode listed = AclObjects.toResponseJson(state, policy);
                                     listed.remove("Rules");
                                     listed.putIfAbsent("Datacenters", listed.nullNode());
                                     return listed;
@@ -478,7 +489,7 @@ public record AclEndpoint(
     private static ReadPlan policy(String id, String name) {
         return read(
                 AclTables.POLICIES.name(),
-                (state, _) -> found(AclObjects.POLICY.find(state, id, name)));
+                (state, _) -> orNotFound(AclObjects.POLICY.find(state, id, name)));
     }
 
     /** Serves {@code /v1/acl/roles}, optionally filtered by {@code policy}. */
@@ -487,9 +498,10 @@ public record AclEndpoint(
                 AclTables.ROLES.name(),
                 (state, _) ->
                         state.table(AclTables.ROLES).rows().values().stream()
-                                .map(role -> AclObjects.shown(state, role))
+                                .map(role -> AclObjects.toResponseJson(state, role))
                                 .filter(role ->
-                                        has(role, "Policies", "ID", request.first("policy")))
+                                        listContains(
+                                                role, "Policies", "ID", request.first("policy")))
                                 .toList());
     }
 
@@ -505,7 +517,7 @@ public record AclEndpoint(
                     if (role == null) {
                         throw ApiException.notFound("");
                     }
-                    return AclObjects.shown(state, role);
+                    return AclObjects.toResponseJson(state, role);
                 });
     }
 }

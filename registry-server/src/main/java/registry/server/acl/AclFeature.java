@@ -38,7 +38,7 @@ public final class AclFeature implements Feature {
                 TableSpec.hidden(AclTables.POLICIES, MemoryAccounting.untilFull()),
                 TableSpec.hidden(AclTables.ROLES, MemoryAccounting.untilFull()),
                 TableSpec.hidden(AclTables.NODES, MemoryAccounting.exempt()),
-                TableSpec.hidden(ReplicatedAclTable.COPIES, MemoryAccounting.exempt()));
+                TableSpec.hidden(ReplicatedAclTable.REPLICAS, MemoryAccounting.exempt()));
     }
 
     @Override
@@ -143,13 +143,14 @@ public final class AclFeature implements Feature {
         StateStore store = server.store();
         Proposer proposer = server.internalProposer();
         String managementSecret = server.config().acl().initialManagement();
-        if (!AclTables.hasBegun(store.current(), managementSecret)) {
-            proposer.propose(AclRequestParser.begin(managementSecret));
+        if (!AclTables.isInitialized(store.current(), managementSecret)) {
+            proposer.propose(AclRequestParser.initialize(managementSecret));
         }
         if (store.current().get(AclTables.POLICIES, AclTables.READ_ONLY.id()) == null) {
             proposer.propose(new AclOp.PutPolicy(AclTables.READ_ONLY, true));
         }
-        List<String> expired = AclTables.due(store.current(), server.clusterTime().getAsLong());
+        List<String> expired =
+                AclTables.expiredTokenIds(store.current(), server.clusterTime().getAsLong());
         if (!expired.isEmpty()) {
             proposer.propose(new AclOp.DeleteTokens(expired));
             log.info("tokens expired: count={}", expired.size());

@@ -41,8 +41,8 @@ public final class AclObjects {
      * @param linksField the JSON field that holds links to objects of this type
      * @param table the table, whose first secondary index is by name
      */
-    record Kind<R>(String title, String member, TableDef<R> table, Function<R, String> name) {
-        String word() {
+    record Kind<R>(String title, String linksField, TableDef<R> table, Function<R, String> name) {
+        String lowercaseTitle() {
             return title.toLowerCase(Locale.ROOT);
         }
 
@@ -50,11 +50,11 @@ public final class AclObjects {
          * Returns the object with the ID, or with the name if the ID is empty, or null if none
          * exists.
          */
-        @Nullable R find(StateView state, String id, String named) {
+        @Nullable R find(StateView state, String id, String objectName) {
             return id.isEmpty()
                     ? state
                             .table(table)
-                            .group(table.groupings().getFirst(), named)
+                            .group(table.groupings().getFirst(), objectName)
                             .values()
                             .stream()
                             .findFirst()
@@ -67,7 +67,7 @@ public final class AclObjects {
          *
          * @throws ApiException if a linked object does not exist
          */
-        List<AclGrants.Link> linked(StateView state, List<AclGrants.Link> links) {
+        List<AclGrants.Link> resolveLinks(StateView state, List<AclGrants.Link> links) {
             return links.stream()
                     .map(link -> id(state, link.id(), link.name()))
                     .distinct()
@@ -75,12 +75,14 @@ public final class AclObjects {
                     .toList();
         }
 
-        private String id(StateView state, String id, String named) {
-            R object = find(state, id, named);
+        private String id(StateView state, String id, String objectName) {
+            R object = find(state, id, objectName);
             if (object == null) {
                 throw ApiException.rejected(
                         "No such ACL %s with %s \"%s\"",
-                        word(), id.isEmpty() ? "name" : "ID", id.isEmpty() ? named : id);
+                        lowercaseTitle(),
+                        id.isEmpty() ? "name" : "ID",
+                        id.isEmpty() ? objectName : id);
             }
             return table.key().apply(object);
         }
@@ -97,7 +99,7 @@ public final class AclObjects {
      *
      * @param before the object that is replaced, or null if there is none
      */
-    static <R extends AclObject<R>> R stamped(Tx tx, R object, @Nullable R before) {
+    static <R extends AclObject<R>> R prepareForStorage(Tx tx, R object, @Nullable R before) {
         long created =
                 object.createIndex() == 0 && before != null
                         ? before.createIndex()
@@ -115,13 +117,13 @@ public final class AclObjects {
     }
 
     /** Returns the token with its links resolved to IDs; see {@link Kind#resolveLinks}. */
-    static AclToken linked(StateView state, AclToken token) {
+    static AclToken resolveLinks(StateView state, AclToken token) {
         return new AclToken(
                 token.accessorId(),
                 token.secretId(),
                 token.description(),
-                ROLE.linked(state, token.roles()),
-                linked(state, token.grants()),
+                ROLE.resolveLinks(state, token.roles()),
+                resolveLinks(state, token.grants()),
                 token.local(),
                 token.expirationTime(),
                 token.createTime(),
@@ -130,9 +132,9 @@ public final class AclObjects {
                 0);
     }
 
-    static AclGrants linked(StateView state, AclGrants grants) {
+    static AclGrants resolveLinks(StateView state, AclGrants grants) {
         return new AclGrants(
-                POLICY.linked(state, grants.policies()),
+                POLICY.resolveLinks(state, grants.policies()),
                 grants.serviceIdentities(),
                 grants.nodeIdentities(),
                 grants.templatedPolicies());
@@ -142,11 +144,11 @@ public final class AclObjects {
      * Returns the JSON of an object for a response. Adds the current name to each link and omits
      * links to deleted objects.
      */
-    public static ObjectNode shown(StateView state, Object object) {
+    public static ObjectNode toResponseJson(StateView state, Object object) {
         ObjectNode json = Json.mapper().valueToTree(object);
         for (Kind<?> kind : KINDS) {
             ArrayNode links = json.arrayNode();
-            for (JsonNode link : json.path(kind.member())) {
+            for (JsonNode link : json.path(kind.linksField())) {
                 String id = link.path("ID").asText();
                 String name = kind.name(state, id);
                 if (name != null) {
@@ -154,9 +156,9 @@ public final class AclObjects {
                 }
             }
             if (links.isEmpty()) {
-                json.remove(kind.member());
+                json.remove(kind.linksField());
             } else {
-                json.set(kind.member(), links);
+                json.set(kind.linksField(), links);
             }
         }
         return json;

@@ -41,7 +41,7 @@ public sealed interface AclOp<T> extends Op<T> {
                                 AclTables.MANAGEMENT,
                                 "global-management",
                                 "Builtin Policy that grants unlimited access",
-                                AclTables.text(CompiledPolicy.EVERYTHING)));
+                                AclTables.formatRules(CompiledPolicy.EVERYTHING)));
             }
             if (tx.get(AclTables.TOKENS, Authorizer.ANONYMOUS) == null) {
                 AclTables.put(tx, AclTables.newAnonymous(created), 0);
@@ -102,7 +102,7 @@ public sealed interface AclOp<T> extends Op<T> {
             if (AclTables.isSecretInUse(tx, token.secretId())) {
                 throw ApiException.rejected("Invalid Token: SecretID is already in use");
             }
-            return shown(tx, AclTables.put(tx, AclObjects.linked(tx, token), deadline(tx)));
+            return toJson(tx, AclTables.put(tx, AclObjects.resolveLinks(tx, token), deadline(tx)));
         }
 
         private long deadline(Tx tx) {
@@ -135,7 +135,8 @@ public sealed interface AclOp<T> extends Op<T> {
                             old.secretId(),
                             old.expirationTime(),
                             old.createTime());
-            return shown(tx, AclTables.put(tx, AclObjects.linked(tx, changed), before.deadline()));
+            return toJson(
+                    tx, AclTables.put(tx, AclObjects.resolveLinks(tx, changed), before.deadline()));
         }
     }
 
@@ -189,7 +190,7 @@ public sealed interface AclOp<T> extends Op<T> {
     record PutRole(AclRole role, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
-            AclGrants linked = AclObjects.linked(tx, role.grants());
+            AclGrants linked = AclObjects.resolveLinks(tx, role.grants());
             return put(tx, AclObjects.ROLE, role.with(role.id(), linked), create);
         }
     }
@@ -222,19 +223,21 @@ public sealed interface AclOp<T> extends Op<T> {
             gone.forEach(key -> ReplicatedAclTable.remove(tx, key));
             for (AclPolicy each : policies) {
                 AclTables.put(tx, AclTables.POLICIES, each);
-                ReplicatedAclTable.note(tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
+                ReplicatedAclTable.recordReplica(
+                        tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
             }
             for (AclRole each : roles) {
                 AclTables.put(tx, AclTables.ROLES, each);
-                ReplicatedAclTable.note(tx, AclTables.ROLES, each.id(), each.hash(), cluster);
+                ReplicatedAclTable.recordReplica(
+                        tx, AclTables.ROLES, each.id(), each.hash(), cluster);
             }
             for (CreateToken each : tokens) {
                 AclToken token = each.token();
                 AclTables.put(tx, token, each.deadline(tx));
-                ReplicatedAclTable.note(
+                ReplicatedAclTable.recordReplica(
                         tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
             }
-            AclTables.moved(tx, AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES);
+            AclTables.bumpIndexes(tx, AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES);
             return true;
         }
     }
@@ -245,19 +248,19 @@ public sealed interface AclOp<T> extends Op<T> {
         String name = kind.name().apply(object);
         R before = tx.get(kind.table(), id);
         if (!create && before == null) {
-            throw ApiException.rejected("cannot find %s %s", kind.word(), id);
+            throw ApiException.rejected("cannot find %s %s", kind.lowercaseTitle(), id);
         }
-        R named = kind.find(tx, "", name);
-        if (named != null && !kind.table().key().apply(named).equals(id)) {
+        R sameName = kind.find(tx, "", name);
+        if (sameName != null && !kind.table().key().apply(sameName).equals(id)) {
             throw ApiException.rejected(
                     "Invalid %1$s: A %1$s with Name \"%2$s\" already exists", kind.title(), name);
         }
         R stored = AclTables.put(tx, kind.table(), object);
         if (before != null && !kind.name().apply(before).equals(name)) {
             // Responses for tokens and roles include the names of linked objects.
-            AclTables.moved(tx, AclTables.TOKENS, AclTables.ROLES);
+            AclTables.bumpIndexes(tx, AclTables.TOKENS, AclTables.ROLES);
         }
-        return shown(tx, stored);
+        return toJson(tx, stored);
     }
 
     /**
@@ -266,17 +269,17 @@ public sealed interface AclOp<T> extends Op<T> {
      * @param linkingTables the tables whose rows may link to the object, and whose indexes must
      *     advance
      */
-    private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linked) {
+    private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linkingTables) {
         if (tx.get(def, id) != null) {
             tx.delete(def, id);
-            AclTables.moved(tx, def);
-            AclTables.moved(tx, linked);
+            AclTables.bumpIndexes(tx, def);
+            AclTables.bumpIndexes(tx, linkingTables);
         }
         return true;
     }
 
-    private static String shown(Tx tx, Object object) {
-        byte[] json = Json.write(AclObjects.shown(tx, object));
+    private static String toJson(Tx tx, Object object) {
+        byte[] json = Json.write(AclObjects.toResponseJson(tx, object));
         return new String(json, StandardCharsets.UTF_8);
     }
 }

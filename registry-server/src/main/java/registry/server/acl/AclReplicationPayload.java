@@ -29,9 +29,9 @@ record AclReplicationPayload(
             Set.of(AclTables.MANAGEMENT, AclTables.READ_ONLY.id());
 
     /** Creates the payload for a secondary that has replicated up to {@code knownIndex}. */
-    static AclReplicationPayload of(State state, String clusterId, long known) {
+    static AclReplicationPayload of(State state, String clusterId, long knownIndex) {
         String cluster = clusterId + "/" + state.index(AclTables.BOOTSTRAP);
-        if (state.index(TokenResolver.SCOPE) == known) {
+        if (state.index(TokenResolver.SCOPE) == knownIndex) {
             return new AclReplicationPayload(
                     cluster, Instant.now(), false, List.of(), List.of(), List.of());
         }

@@ -33,20 +33,20 @@ public final class AclReplicator implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(AclReplicator.class);
 
     /** The wait time of the blocking query, which bounds the reported lag while nothing changes. */
-    private static final Duration HEARTBEAT = Duration.ofSeconds(15);
+    private static final Duration QUERY_WAIT_TIME = Duration.ofSeconds(15);
 
-    private static final Duration RETRY = Duration.ofSeconds(1);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /** How long replication must fail before it is reported, so that brief outages are ignored. */
-    private static final Duration SETTLED = Duration.ofMinutes(1);
+    private static final Duration FAILURE_REPORT_DELAY = Duration.ofMinutes(1);
 
     /** How long a forwarded write waits for its result to be replicated back. */
-    private static final long ARRIVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long REPLICATION_WAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final PrimaryDatacenter primary;
     private final StateStore store;
     private final Proposer proposer;
-    private final BooleanSupplier leads;
+    private final BooleanSupplier isLeader;
     private final Thread thread = Thread.ofVirtual().name("acl-replicator").unstarted(this::run);
 
     @GuardedBy("this")
@@ -65,30 +65,33 @@ public final class AclReplicator implements AutoCloseable {
     private String error = "";
 
     @GuardedBy("this")
-    private String logged = "";
+    private String lastLoggedError = "";
 
     @GuardedBy("this")
     private List<String> conflicts = List.of();
 
     /** The identity of the cluster that most recently responded as the primary datacenter. */
     @GuardedBy("this")
-    private String offered = "";
+    private String observedCluster = "";
 
     @GuardedBy("this")
-    private String accepted = "";
+    private String acceptedCluster = "";
 
     /**
      * The local ACL index at the last full comparison, or -1 to force one. Confined to {@link
      * #thread}.
      */
-    private long compared = -1;
+    private long lastComparedIndex = -1;
 
     public AclReplicator(
-            PrimaryDatacenter primary, StateStore store, Proposer proposer, BooleanSupplier leads) {
+            PrimaryDatacenter primary,
+            StateStore store,
+            Proposer proposer,
+            BooleanSupplier isLeader) {
         this.primary = primary;
         this.store = store;
         this.proposer = proposer;
-        this.leads = leads;
+        this.isLeader = isLeader;
         thread.start();
     }
 
@@ -96,24 +99,24 @@ public final class AclReplicator implements AutoCloseable {
         try {
             while (true) {
                 if (!checkLeading()) {
-                    compared = -1;
-                    Thread.sleep(RETRY);
+                    lastComparedIndex = -1;
+                    Thread.sleep(RETRY_DELAY);
                     continue;
                 }
                 try {
-                    copy();
+                    replicateOnce();
                 } catch (ApiException e) {
-                    boolean isRefused = e.kind() == ApiException.Kind.FORBIDDEN;
-                    failed(
-                            (isRefused
+                    boolean isDenied = e.kind() == ApiException.Kind.FORBIDDEN;
+                    recordFailure(
+                            (isDenied
                                             ? "the primary datacenter denied acl.tokens.replication: "
                                             : "")
                                     + e.text());
-                    Thread.sleep(RETRY);
+                    Thread.sleep(RETRY_DELAY);
                 } catch (RuntimeException e) {
                     log.error("ACL replication failed unexpectedly", e);
-                    failed(e.toString());
-                    Thread.sleep(HEARTBEAT);
+                    recordFailure(e.toString());
+                    Thread.sleep(QUERY_WAIT_TIME);
                 }
             }
         } catch (InterruptedException closed) {
@@ -122,7 +125,7 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private synchronized boolean checkLeading() {
-        boolean leading = leads.getAsBoolean();
+        boolean leading = isLeader.getAsBoolean();
         leaderSince = leading ? leaderSince : now();
         return leading;
     }
@@ -131,28 +134,29 @@ public final class AclReplicator implements AutoCloseable {
      * Runs one replication round. Blocks until the primary's ACLs change or the query times out,
      * unless a full comparison is due, and then applies the differences.
      */
-    void copy() throws InterruptedException {
+    void replicateOnce() throws InterruptedException {
         if (primary.secret().get().isEmpty()) {
             throw ApiException.rejected("acl.tokens.replication is not set");
         }
         // A local change may have resolved a conflict, so it forces a full comparison.
-        boolean unchanged = compared == store.current().index(TokenResolver.SCOPE);
-        long known = unchanged ? status().replicatedIndex() : 0;
-        var params = Map.of("known", List.of(Long.toString(known)));
-        ServerRequest wanted =
+        boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
+        long knownIndex = unchanged ? status().replicatedIndex() : 0;
+        var params = Map.of("known", List.of(Long.toString(knownIndex)));
+        ServerRequest request =
                 ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, "", params)
                         .withToken(primary.secret().get())
-                        .waiting(known, HEARTBEAT);
-        ApiResponse reply = primary.servers().call(wanted);
-        AclReplicationPayload there = Json.read(reply.body(), AclReplicationPayload.class);
-        requireSameCluster(there.cluster());
-        List<String> conflicts = there.complete() ? apply(there) : status().conflicts();
-        succeeded(reply.index(), conflicts);
+                        .waiting(knownIndex, QUERY_WAIT_TIME);
+        ApiResponse reply = primary.servers().call(request);
+        AclReplicationPayload remote = Json.read(reply.body(), AclReplicationPayload.class);
+        requireSameCluster(remote.cluster());
+        List<String> conflicts = remote.complete() ? apply(remote) : status().conflicts();
+        recordSuccess(reply.index(), conflicts);
     }
 
-    private synchronized void requireSameCluster(String now) {
-        offered = now;
-        if (!accepted.equals(now) && ReplicatedAclTable.isStranger(store.current(), now)) {
+    private synchronized void requireSameCluster(String cluster) {
+        observedCluster = cluster;
+        if (!acceptedCluster.equals(cluster)
+                && ReplicatedAclTable.isDifferentCluster(store.current(), cluster)) {
             throw ApiException.rejected(
                     ("datacenter %s was recreated, restored or bootstrapped again, and may "
                                     + "be missing tokens. To replicate its current ACLs, run: registry acl "
@@ -162,50 +166,53 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /** Proposes commands until no difference remains, and returns the conflicts. */
-    private List<String> apply(AclReplicationPayload there) {
+    private List<String> apply(AclReplicationPayload remote) {
         while (true) {
-            var here = store.current();
-            var difference = new ReplicatedAclTable.Difference(here, there);
-            AclOp.Copy op = difference.op();
+            var local = store.current();
+            var difference = new ReplicatedAclTable.Difference(local, remote);
+            AclOp.Copy op = difference.nextCommand();
             if (op == null) {
-                compared = here.index(TokenResolver.SCOPE);
+                lastComparedIndex = local.index(TokenResolver.SCOPE);
                 return difference.conflicts();
             }
             proposer.propose(op);
         }
     }
 
-    private synchronized void succeeded(long copied, List<String> left) {
-        if (!logged.isEmpty() || lastSuccess.equals(AclReplication.NEVER)) {
+    private synchronized void recordSuccess(long replicatedIndex, List<String> newConflicts) {
+        if (!lastLoggedError.isEmpty() || lastSuccess.equals(AclReplication.NEVER)) {
             log.info(
                     "ACL replication is up to date: datacenter={} index={}",
                     primary.name(),
-                    copied);
+                    replicatedIndex);
         }
-        if (!left.equals(conflicts)) {
-            left.forEach(each ->
+        if (!newConflicts.equals(conflicts)) {
+            newConflicts.forEach(each ->
                     log.warn(
                             "skipped ACL object during replication: datacenter={} reason=\"{}\"",
                             primary.name(),
                             each));
         }
         error = "";
-        logged = "";
+        lastLoggedError = "";
         lastSuccess = now();
-        conflicts = left;
-        index = copied;
+        conflicts = newConflicts;
+        index = replicatedIndex;
         notifyAll();
     }
 
-    private synchronized void failed(String why) {
+    private synchronized void recordFailure(String message) {
         // Log an error only when it repeats, because the primary may not be discovered until
         // shortly after startup.
-        if (why.equals(error) && !why.equals(logged)) {
-            logged = why;
-            log.warn("failed to replicate ACLs: datacenter={} error=\"{}\"", primary.name(), why);
+        if (message.equals(error) && !message.equals(lastLoggedError)) {
+            lastLoggedError = message;
+            log.warn(
+                    "failed to replicate ACLs: datacenter={} error=\"{}\"",
+                    primary.name(),
+                    message);
         }
-        compared = -1;
-        error = why;
+        lastComparedIndex = -1;
+        error = message;
         lastError = now();
     }
 
@@ -214,7 +221,7 @@ public final class AclReplicator implements AutoCloseable {
      * leader if there was none.
      */
     @GuardedBy("this")
-    private Instant since() {
+    private Instant lagStart() {
         return lastSuccess.equals(AclReplication.NEVER) ? leaderSince : lastSuccess;
     }
 
@@ -233,7 +240,7 @@ public final class AclReplicator implements AutoCloseable {
                 index,
                 index,
                 lastSuccess,
-                since().until(Instant.now()).toSeconds(),
+                lagStart().until(Instant.now()).toSeconds(),
                 lastError,
                 error,
                 conflicts);
@@ -244,21 +251,23 @@ public final class AclReplicator implements AutoCloseable {
      * a minute, or else an empty list.
      */
     public synchronized List<Finding> findings() {
-        if (error.isEmpty() || !checkLeading() || since().isAfter(Instant.now().minus(SETTLED))) {
+        if (error.isEmpty()
+                || !checkLeading()
+                || lagStart().isAfter(Instant.now().minus(FAILURE_REPORT_DELAY))) {
             return List.of();
         }
         String text =
                 "Failed to replicate ACL tokens and policies from datacenter %s: %s"
                         .formatted(primary.name(), error);
-        return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, since()));
+        return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, lagStart()));
     }
 
     /**
      * Accepts the cluster that most recently responded as the primary, even if the existing
      * replicas came from another cluster.
      */
-    synchronized void accept() {
-        accepted = offered;
+    synchronized void acceptPrimary() {
+        acceptedCluster = observedCluster;
     }
 
     /**
@@ -268,10 +277,10 @@ public final class AclReplicator implements AutoCloseable {
      * @throws ApiException the primary's error, or {@code UNREACHABLE} if the primary is
      *     unreachable or has no leader
      */
-    ApiResponse passOn(ServerRequest write) throws InterruptedException {
+    ApiResponse forwardToPrimary(ServerRequest write) throws InterruptedException {
         try {
             ApiResponse written = primary.servers().call(write);
-            awaitCopy(Json.tree(written.body()).path("ModifyIndex").asLong());
+            awaitReplication(Json.tree(written.body()).path("ModifyIndex").asLong());
             return written;
         } catch (ApiException e) {
             throw switch (e.kind()) {
@@ -286,13 +295,13 @@ public final class AclReplicator implements AutoCloseable {
         }
     }
 
-    private synchronized void awaitCopy(long wanted) {
-        long until = System.nanoTime() + ARRIVAL_NANOS;
+    private synchronized void awaitReplication(long targetIndex) {
+        long deadlineNanos = System.nanoTime() + REPLICATION_WAIT_TIMEOUT_NANOS;
         try {
-            for (long left = ARRIVAL_NANOS;
-                    index < wanted && left > 0;
-                    left = until - System.nanoTime()) {
-                TimeUnit.NANOSECONDS.timedWait(this, left);
+            for (long remainingNanos = REPLICATION_WAIT_TIMEOUT_NANOS;
+                    index < targetIndex && remainingNanos > 0;
+                    remainingNanos = deadlineNanos - System.nanoTime()) {
+                TimeUnit.NANOSECONDS.timedWait(this, remainingNanos);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -36,9 +36,9 @@ import registry.server.state.State;
  * so that the endpoint can check permissions in between. Source: Consul 1.9.8
  */
 public final class AclRequestParser {
-    private static final String RESERVED = "00000000-0000-0000-0000-0000000000";
-    private static final Duration SHORTEST = Duration.ofMinutes(1);
-    private static final Duration LONGEST = Duration.ofHours(24);
+    private static final String RESERVED_ID_PREFIX = "00000000-0000-0000-0000-0000000000";
+    private static final Duration MIN_TOKEN_TTL = Duration.ofMinutes(1);
+    private static final Duration MAX_TOKEN_TTL = Duration.ofHours(24);
     private static final Map<String, String> BUILTIN =
             Map.of(
                     AclTables.MANAGEMENT,
@@ -68,8 +68,8 @@ public final class AclRequestParser {
     }
 
     /** Rejects the request if its body contains an ID that differs from the ID in the path. */
-    private static void requireSame(ServerRequest request, String inBody, String kind) {
-        if (!inBody.isEmpty() && !inBody.equalsIgnoreCase(request.name())) {
+    private static void requireMatchingId(ServerRequest request, String bodyId, String kind) {
+        if (!bodyId.isEmpty() && !bodyId.equalsIgnoreCase(request.name())) {
             throw ApiException.badRequest(
                     request.name().isEmpty()
                             ? "Bad request: Cannot specify the ID when creating a new "
@@ -79,7 +79,7 @@ public final class AclRequestParser {
     }
 
     /** Returns a new token with the global-management policy. */
-    private static AclToken management(String secret, String description) {
+    private static AclToken newManagementToken(String secret, String description) {
         var all = new AclGrants.Link(AclTables.MANAGEMENT, "");
         var grants = new AclGrants(List.of(all), List.of(), List.of(), List.of());
         String now = Instant.now().toString();
@@ -91,10 +91,10 @@ public final class AclRequestParser {
      *
      * @param secret the secret of the initial management token, or empty if none is configured
      */
-    public static AclOp<?> begin(String secret) {
+    public static AclOp<?> initialize(String secret) {
         return new AclOp.Initialize(
                 Instant.now().toString(),
-                secret.isEmpty() ? null : management(secret, "Initial Management Token"));
+                secret.isEmpty() ? null : newManagementToken(secret, "Initial Management Token"));
     }
 
     /**
@@ -104,11 +104,11 @@ public final class AclRequestParser {
      *     bootstrap
      */
     static AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
-        String chosen = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
-        String secret = newId(chosen, "SecretID");
+        String requestedSecret = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
+        String secret = newId(requestedSecret, "SecretID");
         try {
             return new AclOp.Bootstrap(
-                    management(secret, "Bootstrap Token (Global Management)"),
+                    newManagementToken(secret, "Bootstrap Token (Global Management)"),
                     Files.exists(resetFile)
                             ? Long.parseLong(Files.readString(resetFile).strip())
                             : 0);
@@ -123,9 +123,9 @@ public final class AclRequestParser {
      *
      * @param lifetime the {@code ExpirationTTL}, or zero if it is absent
      */
-    private record Wanted(AclToken token, Duration lifetime) {}
+    private record TokenRequest(AclToken token, Duration lifetime) {}
 
-    private static Wanted token(ServerRequest request) {
+    private static TokenRequest token(ServerRequest request) {
         return body(
                 request,
                 "Token",
@@ -140,26 +140,26 @@ public final class AclRequestParser {
                     }
                     AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
                     body.ignore("ID", "Legacy");
-                    return new Wanted(token, requireNonNullElse(lifetime, Duration.ZERO));
+                    return new TokenRequest(token, requireNonNullElse(lifetime, Duration.ZERO));
                 });
     }
 
     static Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
-        Wanted wanted = token(request);
+        TokenRequest requested = token(request);
         return () -> {
-            Duration lifetime = lifetime(wanted.token(), wanted.lifetime());
+            Duration lifetime = lifetime(requested.token(), requested.lifetime());
             if (lifetime != null) {
                 requireBounds(lifetime);
             }
-            return create(wanted.token(), lifetime);
+            return create(requested.token(), lifetime);
         };
     }
 
     static Supplier<AclOp<?>> updateToken(State state, ServerRequest request) {
         AclToken token = token(request).token();
-        requireSame(request, token.accessorId(), "Token Accessor");
+        requireMatchingId(request, token.accessorId(), "Token Accessor");
         return () -> {
-            String id = existing(state, request).accessorId();
+            String id = requireToken(state, request).accessorId();
             PolicyTemplates.check(token.grants());
             return new AclOp.UpdateToken(
                     token.with(id, token.secretId(), token.expirationTime(), token.createTime()));
@@ -168,16 +168,16 @@ public final class AclRequestParser {
 
     static Supplier<AclOp<?>> cloneToken(State state, ServerRequest request) {
         String description = token(request).token().description();
-        return () -> copy(existing(state, request), description);
+        return () -> copy(requireToken(state, request), description);
     }
 
     /** Returns the token named in the path, without its links to deleted objects. */
-    private static AclToken existing(State state, ServerRequest request) {
+    private static AclToken requireToken(State state, ServerRequest request) {
         AclToken token = AclTables.token(state, Keys.fold(request.name()));
         if (token == null) {
             throw ApiException.rejected("Cannot find token \"" + request.name() + '"');
         }
-        return Json.read(Json.write(AclObjects.shown(state, token)), AclToken.class);
+        return Json.read(Json.write(AclObjects.toResponseJson(state, token)), AclToken.class);
     }
 
     static Supplier<AclOp<?>> deleteToken(State state, ServerRequest request) {
@@ -190,8 +190,8 @@ public final class AclRequestParser {
                 throw ApiException.rejected(
                         "Delete operation not permitted on the anonymous token");
             }
-            AclToken own = AclTables.bySecret(state, request.token());
-            if (own != null && AclTables.key(own).equals(accessorId)) {
+            AclToken callerToken = AclTables.bySecret(state, request.token());
+            if (callerToken != null && AclTables.key(callerToken).equals(accessorId)) {
                 throw ApiException.rejected(
                         "Deletion of the request's authorization token is not permitted");
             }
@@ -225,33 +225,33 @@ public final class AclRequestParser {
      *
      * @param lifetime the time until the token expires, or null if it never expires
      */
-    private static AclOp<?> create(AclToken wanted, @Nullable Duration lifetime) {
-        PolicyTemplates.check(wanted.grants());
-        if (!wanted.accessorId().isEmpty()) {
+    private static AclOp<?> create(AclToken requested, @Nullable Duration lifetime) {
+        PolicyTemplates.check(requested.grants());
+        if (!requested.accessorId().isEmpty()) {
             Keys.requireUuid(
-                    wanted.accessorId(),
+                    requested.accessorId(),
                     "Failed acl token lookup by accessor: failed acl token lookup");
         }
-        String accessorId = newId(wanted.accessorId(), "AccessorID");
-        String secretId = newId(wanted.secretId(), "SecretID");
+        String accessorId = newId(requested.accessorId(), "AccessorID");
+        String secretId = newId(requested.secretId(), "SecretID");
         Instant now = Instant.now();
         String expires =
                 lifetime == null
                         ? ""
-                        : wanted.expirationTime().isEmpty()
+                        : requested.expirationTime().isEmpty()
                                 ? now.plus(lifetime).toString()
-                                : wanted.expirationTime();
+                                : requested.expirationTime();
         return new AclOp.CreateToken(
-                wanted.with(accessorId, secretId, expires, now.toString()),
+                requested.with(accessorId, secretId, expires, now.toString()),
                 lifetime == null ? 0 : Math.max(1, lifetime.toMillis()));
     }
 
     /** Returns the time from now until the token expires, or null if it never expires. */
-    private static @Nullable Duration lifetime(AclToken token, Duration given) {
+    private static @Nullable Duration lifetime(AclToken token, Duration ttl) {
         if (token.expirationTime().isEmpty()) {
-            return given.isZero() ? null : given;
+            return ttl.isZero() ? null : ttl;
         }
-        if (!given.isZero()) {
+        if (!ttl.isZero()) {
             throw ApiException.rejected(
                     "Token Expiration TTL and Expiration Time cannot both be set");
         }
@@ -265,35 +265,35 @@ public final class AclRequestParser {
     }
 
     private static void requireBounds(Duration lifetime) {
-        boolean isShort = lifetime.compareTo(SHORTEST) < 0;
-        if (isShort || lifetime.compareTo(LONGEST) > 0) {
+        boolean isShort = lifetime.compareTo(MIN_TOKEN_TTL) < 0;
+        if (isShort || lifetime.compareTo(MAX_TOKEN_TTL) > 0) {
             throw ApiException.rejected(
                     "ExpirationTime cannot be %s than %s in the future (was %s)",
                     isShort ? "less" : "more",
-                    GoDuration.format(isShort ? SHORTEST : LONGEST),
+                    GoDuration.format(isShort ? MIN_TOKEN_TTL : MAX_TOKEN_TTL),
                     GoDuration.format(lifetime));
         }
     }
 
     /** Returns the requested ID with its case unchanged, or a random one if none is requested. */
-    private static String newId(String wanted, String field) {
-        if (wanted.isEmpty()) {
+    private static String newId(String requested, String field) {
+        if (requested.isEmpty()) {
             return UUID.randomUUID().toString();
         }
-        if (!Keys.isUuid(wanted)) {
+        if (!Keys.isUuid(requested)) {
             throw ApiException.rejected("Invalid Token: " + field + " is not a valid UUID");
         }
-        if (wanted.startsWith(RESERVED)) {
+        if (requested.startsWith(RESERVED_ID_PREFIX)) {
             throw ApiException.rejected(
                     "Invalid Token: %s: UUIDs with the prefix \"%s\" are reserved",
-                    field, RESERVED);
+                    field, RESERVED_ID_PREFIX);
         }
-        return wanted;
+        return requested;
     }
 
     static Supplier<AclOp<?>> putPolicy(State state, ServerRequest request) {
         AclPolicy policy = body(request, "Policy", body -> body.record(AclPolicy.class));
-        requireSame(request, policy.id(), "Policy");
+        requireMatchingId(request, policy.id(), "Policy");
         return () -> {
             if (request.name().equals(AclTables.READ_ONLY.id())
                     && !(policy.rules().equals(AclTables.READ_ONLY.rules())
@@ -322,7 +322,7 @@ public final class AclRequestParser {
 
     static Supplier<AclOp<?>> putRole(State state, ServerRequest request) {
         AclRole role = body(request, "Role", body -> body.record(AclRole.class));
-        requireSame(request, role.id(), "Role");
+        requireMatchingId(request, role.id(), "Role");
         return () -> {
             requireName(ROLE_NAME, "Role", role.name());
             PolicyTemplates.check(role.grants());
@@ -341,11 +341,11 @@ public final class AclRequestParser {
         return request.name().isEmpty() ? UUID.randomUUID().toString() : request.name();
     }
 
-    private static void requireName(Pattern form, String kind, String name) {
+    private static void requireName(Pattern pattern, String kind, String name) {
         if (name.isEmpty()) {
             throw ApiException.rejected("Invalid " + kind + ": no Name is set");
         }
-        if (!form.matcher(name).matches()) {
+        if (!pattern.matcher(name).matches()) {
             throw ApiException.rejected(
                     "Invalid %s: invalid Name. Only alphanumeric characters, '-' and '_' are allowed",
                     kind);

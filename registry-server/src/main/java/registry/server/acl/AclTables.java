@@ -33,7 +33,7 @@ public final class AclTables {
                     "00000000-0000-0000-0000-000000000002",
                     "builtin/global-read-only",
                     "Builtin Policy that grants unlimited read-only access to all components",
-                    text(Rule.everywhere(AccessLevel.READ)));
+                    formatRules(Rule.everywhere(AccessLevel.READ)));
 
     /** The index key that records the last ACL bootstrap. Its index is 0 before the first one. */
     static final String BOOTSTRAP = "acl-bootstrap";
@@ -48,12 +48,12 @@ public final class AclTables {
                             row -> key(row.token()),
                             List.of(BY_SECRET))
                     .carriedBy(
-                            (row, here, into) ->
+                            (row, current, offset) ->
                                     new StoredToken(
-                                            changed(row.token(), into),
+                                            withRestoreIndex(row.token(), offset),
                                             row.deadline() == 0
                                                     ? 0
-                                                    : row.deadline() + into.timeShift()),
+                                                    : row.deadline() + offset.timeShift()),
                             "acl-tokens",
                             TokenResolver.SCOPE);
 
@@ -63,7 +63,9 @@ public final class AclTables {
                             AclPolicy.class,
                             AclPolicy::id,
                             List.of(new TableDef.SecondaryIndex<>(AclPolicy::name)))
-                    .carriedBy((row, here, into) -> changed(row, into), "acl-policies");
+                    .carriedBy(
+                            (row, current, offset) -> withRestoreIndex(row, offset),
+                            "acl-policies");
 
     public static final TableDef<AclRole> ROLES =
             TableDef.of(
@@ -71,7 +73,8 @@ public final class AclTables {
                             AclRole.class,
                             AclRole::id,
                             List.of(new TableDef.SecondaryIndex<>(AclRole::name)))
-                    .carriedBy((row, here, into) -> changed(row, into), "acl-roles");
+                    .carriedBy(
+                            (row, current, offset) -> withRestoreIndex(row, offset), "acl-roles");
 
     /** The node tokens of agents, keyed by lowercase node name. */
     public static final TableDef<NodeToken> NODES =
@@ -86,11 +89,12 @@ public final class AclTables {
         return Keys.fold(token.accessorId());
     }
 
-    private static <R extends AclObject<R>> R changed(R row, TableDef.RestoreOffset into) {
-        return row.withHashAndIndexes(row.hash(), row.createIndex(), into.index());
+    private static <R extends AclObject<R>> R withRestoreIndex(
+            R row, TableDef.RestoreOffset offset) {
+        return row.withHashAndIndexes(row.hash(), row.createIndex(), offset.index());
     }
 
-    static String text(List<Rule> rules) {
+    static String formatRules(List<Rule> rules) {
         return rules.stream().map(Rule::toString).collect(Collectors.joining("\n"));
     }
 
@@ -146,7 +150,7 @@ public final class AclTables {
     }
 
     /** Returns the lowercase AccessorIDs of the tokens that expire at or before {@code time}. */
-    public static List<String> due(StateView state, long time) {
+    public static List<String> expiredTokenIds(StateView state, long time) {
         return state.table(TOKENS).rows().values().stream()
                 .filter(row -> row.isExpired(time))
                 .map(row -> key(row.token()))
@@ -161,7 +165,7 @@ public final class AclTables {
     }
 
     /** Returns whether all objects that {@link AclOp.Initialize} creates already exist. */
-    public static boolean hasBegun(StateView state, String managementSecret) {
+    public static boolean isInitialized(StateView state, String managementSecret) {
         return state.get(POLICIES, MANAGEMENT) != null
                 && state.get(TOKENS, Authorizer.ANONYMOUS) != null
                 && (managementSecret.isEmpty() || bySecret(state, managementSecret) != null);
@@ -172,9 +176,9 @@ public final class AclTables {
     }
 
     public static <R extends AclObject<R>> R put(Tx tx, TableDef<R> def, R object) {
-        R stored = AclObjects.stamped(tx, object, tx.get(def, def.key().apply(object)));
+        R stored = AclObjects.prepareForStorage(tx, object, tx.get(def, def.key().apply(object)));
         tx.put(def, stored);
-        moved(tx, def);
+        bumpIndexes(tx, def);
         return stored;
     }
 
@@ -185,9 +189,10 @@ public final class AclTables {
      */
     public static AclToken put(Tx tx, AclToken token, long deadline) {
         StoredToken before = tx.get(TOKENS, key(token));
-        AclToken stored = AclObjects.stamped(tx, token, before == null ? null : before.token());
+        AclToken stored =
+                AclObjects.prepareForStorage(tx, token, before == null ? null : before.token());
         tx.put(TOKENS, new StoredToken(stored, deadline));
-        moved(tx, TOKENS);
+        bumpIndexes(tx, TOKENS);
         return stored;
     }
 
@@ -195,7 +200,7 @@ public final class AclTables {
      * Advances the indexes of the tables and the overall ACL index, which invalidates resolved
      * tokens.
      */
-    static void moved(Tx tx, TableDef<?>... tables) {
+    static void bumpIndexes(Tx tx, TableDef<?>... tables) {
         for (TableDef<?> table : tables) {
             tx.bumpIndex(table.name());
         }
@@ -210,7 +215,7 @@ public final class AclTables {
     }
 
     /** Removes the token binding of a deregistered node, so that another agent can use its name. */
-    public static void release(Tx tx, String node) {
+    public static void unbindNode(Tx tx, String node) {
         tx.delete(NODES, Keys.fold(node));
     }
 

@@ -45,7 +45,7 @@ public final class NodeTokenBinder {
             // The digest can be missing, because an agent announces it shortly after it starts.
             if (digest != null
                     && member.state() == MembershipView.State.ALIVE
-                    && isKnown(state, member)) {
+                    && matchesCatalogNode(state, member)) {
                 bind(AclTables.boundTo(state, member.name()), new NodeToken(member.name(), digest));
             }
         }
@@ -56,7 +56,7 @@ public final class NodeTokenBinder {
      * Returns whether the catalog has a node with the member's name and ID. The ID is compared
      * because another agent may claim the name of a live node.
      */
-    private static boolean isKnown(State state, MembershipView.Peer member) {
+    private static boolean matchesCatalogNode(State state, MembershipView.Peer member) {
         Node node = CatalogTable.node(state, member.name());
         return node != null && !node.id().isEmpty() && node.id().equals(Keys.fold(member.id()));
     }

@@ -21,8 +21,8 @@ import registry.rpc.acl.Rule;
  * documentation
  */
 public final class PolicyTemplates {
-    private static final Rule SERVICES = all(Resource.SERVICE, AccessLevel.READ);
-    private static final Rule NODES = all(Resource.NODE, AccessLevel.READ);
+    private static final Rule SERVICES = wildcardRule(Resource.SERVICE, AccessLevel.READ);
+    private static final Rule NODES = wildcardRule(Resource.NODE, AccessLevel.READ);
 
     private static final String SERVICE = "builtin/service";
     private static final String NODE = "builtin/node";
@@ -30,22 +30,22 @@ public final class PolicyTemplates {
     /** The valid values of a template's name variable. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
 
-    private static final Map<String, List<Rule>> FIXED =
+    private static final Map<String, List<Rule>> FIXED_TEMPLATES =
             Map.of(
                     "builtin/dns",
-                    List.of(NODES, SERVICES, all(Resource.QUERY, AccessLevel.READ)),
+                    List.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ)),
                     "builtin/nomad-server",
                     List.of(
-                            all(Resource.ACL, AccessLevel.WRITE),
-                            all(Resource.AGENT, AccessLevel.READ),
+                            wildcardRule(Resource.ACL, AccessLevel.WRITE),
+                            wildcardRule(Resource.AGENT, AccessLevel.READ),
                             NODES,
-                            all(Resource.SERVICE, AccessLevel.WRITE)),
+                            wildcardRule(Resource.SERVICE, AccessLevel.WRITE)),
                     "builtin/nomad-client",
                     List.of(
-                            all(Resource.AGENT, AccessLevel.READ),
+                            wildcardRule(Resource.AGENT, AccessLevel.READ),
                             NODES,
-                            all(Resource.SERVICE, AccessLevel.WRITE),
-                            all(Resource.KEY, AccessLevel.READ)));
+                            wildcardRule(Resource.SERVICE, AccessLevel.WRITE),
+                            wildcardRule(Resource.KEY, AccessLevel.READ)));
 
     /**
      * A policy template as the API returns it.
@@ -58,7 +58,9 @@ public final class PolicyTemplates {
 
     public static SortedMap<String, Template> all() {
         var all = new TreeMap<String, Template>();
-        FIXED.keySet().forEach(name -> all.put(name, new Template(name, "", rules(name, ""))));
+        FIXED_TEMPLATES
+                .keySet()
+                .forEach(name -> all.put(name, new Template(name, "", rules(name, ""))));
         String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}}}";
         for (String name : List.of(SERVICE, NODE)) {
             all.put(name, new Template(name, schema, rules(name, "{{.Name}}")));
@@ -66,11 +68,11 @@ public final class PolicyTemplates {
         return all;
     }
 
-    private static Rule all(Resource resource, AccessLevel access) {
+    private static Rule wildcardRule(Resource resource, AccessLevel access) {
         return new Rule(resource, true, "", access);
     }
 
-    private static Rule own(Resource resource, String name) {
+    private static Rule writeRule(Resource resource, String name) {
         return new Rule(resource, false, name, AccessLevel.WRITE);
     }
 
@@ -95,7 +97,7 @@ public final class PolicyTemplates {
             String template = policy.templateName();
             if (template.equals(SERVICE) || template.equals(NODE)) {
                 requireName("Templated policy", "name", name(policy));
-            } else if (!FIXED.containsKey(template)) {
+            } else if (!FIXED_TEMPLATES.containsKey(template)) {
                 throw ApiException.rejected(
                         "templated policy: no such template \"" + template + '"');
             }
@@ -141,12 +143,12 @@ public final class PolicyTemplates {
                 switch (template) {
                     case SERVICE ->
                             Stream.of(
-                                    own(Resource.SERVICE, name),
-                                    own(Resource.SERVICE, name + "-sidecar-proxy"),
+                                    writeRule(Resource.SERVICE, name),
+                                    writeRule(Resource.SERVICE, name + "-sidecar-proxy"),
                                     SERVICES,
                                     NODES);
-                    case NODE -> Stream.of(own(Resource.NODE, name), SERVICES);
-                    default -> FIXED.getOrDefault(template, List.of()).stream();
+                    case NODE -> Stream.of(writeRule(Resource.NODE, name), SERVICES);
+                    default -> FIXED_TEMPLATES.getOrDefault(template, List.of()).stream();
                 };
         return rules.map(Rule::toString).collect(Collectors.joining("\n"));
     }

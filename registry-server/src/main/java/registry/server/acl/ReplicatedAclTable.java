@@ -36,7 +36,7 @@ public final class ReplicatedAclTable {
      */
     record Copied(String key, String source, String stored, String cluster) {}
 
-    public static final TableDef<Copied> COPIES =
+    public static final TableDef<Copied> REPLICAS =
             TableDef.of("acl-copies", Copied.class, Copied::key, List.of())
                     .carriedBy((row, here, into) -> row);
 
@@ -55,77 +55,81 @@ public final class ReplicatedAclTable {
     }
 
     /** Returns whether the object exists and is local. */
-    static boolean isOwn(StateView state, TableDef<?> table, String id) {
+    static boolean isLocal(StateView state, TableDef<?> table, String id) {
         String hash = hash(state.get(table, id));
-        Copied copy = state.get(COPIES, key(table, id));
+        Copied copy = state.get(REPLICAS, key(table, id));
         return hash != null && (copy == null || !copy.stored().equals(hash));
     }
 
     /** Returns whether replicas exist and none of them came from {@code cluster}. */
-    static boolean isStranger(StateView state, String cluster) {
-        var copies = state.table(COPIES).rows().values();
+    static boolean isDifferentCluster(StateView state, String cluster) {
+        var copies = state.table(REPLICAS).rows().values();
         return !copies.isEmpty()
                 && copies.stream().noneMatch(copy -> copy.cluster().equals(cluster));
     }
 
     /** Records that an object that was just stored is a replica. */
-    static void note(Tx tx, TableDef<?> table, String id, String source, String cluster) {
+    static void recordReplica(Tx tx, TableDef<?> table, String id, String source, String cluster) {
         String stored = Objects.requireNonNull(hash(tx.get(table, id)));
-        tx.put(COPIES, new Copied(key(table, id), source, stored, cluster));
+        tx.put(REPLICAS, new Copied(key(table, id), source, stored, cluster));
     }
 
     /** Deletes the record of a replica, and the object itself unless it has become local. */
     static void remove(Tx tx, String key) {
         for (TableDef<?> table : List.of(AclTables.TOKENS, AclTables.ROLES, AclTables.POLICIES)) {
             String id = key.substring(key.indexOf('/') + 1);
-            if (key.equals(key(table, id)) && !isOwn(tx, table, id)) {
+            if (key.equals(key(table, id)) && !isLocal(tx, table, id)) {
                 tx.delete(table, id);
             }
         }
-        tx.delete(COPIES, key);
+        tx.delete(REPLICAS, key);
     }
 
     /** The changes that bring the replicas in line with the primary datacenter. */
     static final class Difference {
         /** The limit per command, which keeps a command far below the maximum Raft entry size. */
-        private static final int MOST_TOKENS = 5_000;
+        private static final int MAX_TOKENS_PER_COMMAND = 5_000;
 
-        private final StateView here;
-        private final AclReplicationPayload there;
-        private final Set<String> present = new HashSet<>();
-        private final Set<String> absent = new HashSet<>();
+        private final StateView local;
+        private final AclReplicationPayload remote;
+        private final Set<String> remoteKeys = new HashSet<>();
+        private final Set<String> skippedIds = new HashSet<>();
         private final List<AclPolicy> policies = new ArrayList<>();
         private final List<AclRole> roles = new ArrayList<>();
         private final List<AclOp.CreateToken> tokens = new ArrayList<>();
         private final List<String> conflicts = new ArrayList<>();
 
-        Difference(StateView here, AclReplicationPayload there) {
-            this.here = here;
-            this.there = there;
-            for (AclPolicy each : there.policies()) {
+        Difference(StateView local, AclReplicationPayload remote) {
+            this.local = local;
+            this.remote = remote;
+            for (AclPolicy each : remote.policies()) {
                 String title = "policy \"%s\"".formatted(each.name());
-                if (isMissing(AclTables.POLICIES, each, each.name(), title, List.of())) {
+                if (needsReplication(AclTables.POLICIES, each, each.name(), title, List.of())) {
                     policies.add(AclObjects.withoutIndex(each));
                 }
             }
-            for (AclRole each : there.roles()) {
+            for (AclRole each : remote.roles()) {
                 String title = "role \"%s\"".formatted(each.name());
                 var links = each.grants().policies();
-                if (isMissing(AclTables.ROLES, each, each.name(), title, links)) {
+                if (needsReplication(AclTables.ROLES, each, each.name(), title, links)) {
                     roles.add(AclObjects.withoutIndex(each));
                 }
             }
-            for (AclToken each : there.tokens()) {
-                String end = each.expirationTime();
-                long left = end.isEmpty() ? 0 : there.now().until(Instant.parse(end)).toMillis();
+            for (AclToken each : remote.tokens()) {
+                String expirationTime = each.expirationTime();
+                long remainingMillis =
+                        expirationTime.isEmpty()
+                                ? 0
+                                : remote.now().until(Instant.parse(expirationTime)).toMillis();
                 String title = "token %s \"%s\"".formatted(each.accessorId(), each.description());
                 var links = new ArrayList<>(each.grants().policies());
                 links.addAll(each.roles());
                 String digest = AclTables.digest(each.secretId());
                 var row = new StoredToken(each, 0);
-                if ((end.isEmpty() || left > 0)
-                        && isMissing(AclTables.TOKENS, row, digest, title, links)) {
-                    tokens.add(new AclOp.CreateToken(AclObjects.withoutIndex(each), left));
+                if ((expirationTime.isEmpty() || remainingMillis > 0)
+                        && needsReplication(AclTables.TOKENS, row, digest, title, links)) {
+                    tokens.add(
+                            new AclOp.CreateToken(AclObjects.withoutIndex(each), remainingMillis));
                 }
             }
         }
@@ -138,31 +142,35 @@ public final class ReplicatedAclTable {
          * @param name the value in the table's first secondary index: the name, or the digest of a
          *     token's secret
          */
-        private <R> boolean isMissing(
+        private <R> boolean needsReplication(
                 TableDef<R> table, R row, String name, String title, List<AclGrants.Link> links) {
             String id = table.key().apply(row);
             String hash = Objects.requireNonNull(hash(row));
             String key = key(table, id);
-            present.add(key);
-            String stored = hash(here.get(table, id));
+            remoteKeys.add(key);
+            String stored = hash(local.get(table, id));
             if (stored != null
-                    && new Copied(key, hash, stored, there.cluster())
-                            .equals(here.get(COPIES, key))) {
+                    && new Copied(key, hash, stored, remote.cluster())
+                            .equals(local.get(REPLICAS, key))) {
                 return false;
             }
-            boolean isTaken =
-                    here.table(table).group(table.groupings().getFirst(), name).values().stream()
+            boolean nameConflicts =
+                    local.table(table).group(table.groupings().getFirst(), name).values().stream()
                             .map(table.key())
-                            .anyMatch(other -> !other.equals(id) && isOwn(here, table, other));
-            boolean isOther = isOwn(here, table, id) && !hash.equals(stored) && !isUnused(id);
-            boolean isIncomplete = links.stream().anyMatch(link -> absent.contains(link.id()));
-            if (!isTaken && !isOther && !isIncomplete) {
+                            .anyMatch(other -> !other.equals(id) && isLocal(local, table, other));
+            boolean idConflicts =
+                    isLocal(local, table, id)
+                            && !hash.equals(stored)
+                            && !isUnmodifiedAnonymousToken(id);
+            boolean hasSkippedLink =
+                    links.stream().anyMatch(link -> skippedIds.contains(link.id()));
+            if (!nameConflicts && !idConflicts && !hasSkippedLink) {
                 return true;
             }
-            absent.add(id);
+            skippedIds.add(id);
             conflicts.add(
                     title
-                            + (isIncomplete
+                            + (hasSkippedLink
                                     ? ": one of its policies or roles was not replicated"
                                     : ": conflicts with a local object"));
             return false;
@@ -172,10 +180,10 @@ public final class ReplicatedAclTable {
          * Returns whether the ID is that of the anonymous token and that token has no grants. Every
          * datacenter creates it, so it conflicts only after it has been modified.
          */
-        private boolean isUnused(String id) {
+        private boolean isUnmodifiedAnonymousToken(String id) {
             return id.equals(Authorizer.ANONYMOUS)
-                    && AclTables.anonymous(here).grants().equals(AclGrants.NONE)
-                    && AclTables.anonymous(here).roles().isEmpty();
+                    && AclTables.anonymous(local).grants().equals(AclGrants.NONE)
+                    && AclTables.anonymous(local).roles().isEmpty();
         }
 
         List<String> conflicts() {
@@ -186,15 +194,16 @@ public final class ReplicatedAclTable {
          * Returns a command that applies all or part of the difference, or null if there is no
          * difference.
          */
-        AclOp.@Nullable Copy op() {
+        AclOp.@Nullable Copy nextCommand() {
             List<String> gone =
-                    here.table(COPIES).rows().keySet().stream()
-                            .filter(key -> !present.contains(key))
+                    local.table(REPLICAS).rows().keySet().stream()
+                            .filter(key -> !remoteKeys.contains(key))
                             .toList();
-            var some = List.copyOf(tokens.subList(0, Math.min(tokens.size(), MOST_TOKENS)));
-            return gone.isEmpty() && policies.isEmpty() && roles.isEmpty() && some.isEmpty()
+            var batch =
+                    List.copyOf(tokens.subList(0, Math.min(tokens.size(), MAX_TOKENS_PER_COMMAND)));
+            return gone.isEmpty() && policies.isEmpty() && roles.isEmpty() && batch.isEmpty()
                     ? null
-                    : new AclOp.Copy(there.cluster(), policies, roles, some, gone);
+                    : new AclOp.Copy(remote.cluster(), policies, roles, batch, gone);
         }
     }
 }

@@ -28,7 +28,7 @@ public final class StateTokenResolver implements TokenResolver {
     /** The name of the gossip fact in which a member announces the digest of its node token. */
     public static final String NODE_FACT = "node_token";
 
-    private static final int MOST_CALLERS = 10_000;
+    private static final int MAX_CACHE_SIZE = 10_000;
 
     private final String datacenter;
     private final DefaultPolicy defaultPolicy;
@@ -42,7 +42,7 @@ public final class StateTokenResolver implements TokenResolver {
      * @param rules the compiled rules by their source, so that tokens with the same policies share
      *     them
      */
-    private record CachedToken(
+    private record ResolutionCache(
             long index,
             Map<String, Authorizer> callers,
             Map<ResolvedToken, CompiledPolicy> rules) {}
@@ -54,7 +54,7 @@ public final class StateTokenResolver implements TokenResolver {
      */
     public record Claim(String node, String nodeId, boolean isTrusted) {}
 
-    private volatile CachedToken known = new CachedToken(-1, Map.of(), Map.of());
+    private volatile ResolutionCache cache = new ResolutionCache(-1, Map.of(), Map.of());
 
     /**
      * Creates a resolver.
@@ -72,23 +72,26 @@ public final class StateTokenResolver implements TokenResolver {
     @Override
     public Authorizer resolve(State state, String secret) {
         long index = state.index(SCOPE);
-        CachedToken now = known;
-        if (now.index != index || Math.max(now.callers.size(), now.rules.size()) > MOST_CALLERS) {
-            now = new CachedToken(index, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
-            known = now;
+        ResolutionCache current = cache;
+        if (current.index != index
+                || Math.max(current.callers.size(), current.rules.size()) > MAX_CACHE_SIZE) {
+            current =
+                    new ResolutionCache(
+                            index, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
+            cache = current;
         }
-        Authorizer caller = now.callers.get(secret);
+        Authorizer caller = current.callers.get(secret);
         if (caller == null) {
             AclToken token = token(state, secret);
             // Omit the accessor ID unless warnings need it, so that tokens with the same policies
             // share their compiled rules.
             String accessor = defaultPolicy == DefaultPolicy.WARN ? token.accessorId() : "";
             CompiledPolicy rules =
-                    now.rules.computeIfAbsent(
+                    current.rules.computeIfAbsent(
                             grant(state, token, accessor, ""), ResolvedToken::rules);
             caller = new Authorizer(token.accessorId(), rules);
             if (secret.isEmpty() || secret.equals(token.secretId())) {
-                now.callers.put(secret, caller);
+                current.callers.put(secret, caller);
             }
         }
         return caller;
@@ -113,7 +116,7 @@ public final class StateTokenResolver implements TokenResolver {
         if (token == null) {
             String digest = digest(secret);
             List<Claim> claims = nodes.apply(digest);
-            token = claims.isEmpty() ? null : ofAgent(state, claims, digest);
+            token = claims.isEmpty() ? null : nodeToken(state, claims, digest);
         }
         if (token == null && defaultPolicy == DefaultPolicy.WARN) {
             // Clients may still send invalid tokens that went unnoticed while ACLs were disabled.
@@ -130,7 +133,7 @@ public final class StateTokenResolver implements TokenResolver {
      * members may announce the same one. That must not take away the identity of the secret's real
      * holder.
      */
-    private AclToken ofAgent(State state, List<Claim> claims, String digest) {
+    private AclToken nodeToken(State state, List<Claim> claims, String digest) {
         List<AclGrants.NodeIdentity> identities =
                 claims.stream()
                         .filter(claim -> claim.isTrusted() && ownsNode(state, claim, digest))
@@ -166,10 +169,11 @@ public final class StateTokenResolver implements TokenResolver {
         return AclTables.digest(secret);
     }
 
-    private ResolvedToken grant(State state, AclToken token, String accessorId, String end) {
+    private ResolvedToken grant(
+            State state, AclToken token, String accessorId, String expirationTime) {
         List<String> texts =
                 policies(state, token).stream().map(AclPolicy::rules).distinct().sorted().toList();
-        return new ResolvedToken(accessorId, texts, defaultPolicy, end);
+        return new ResolvedToken(accessorId, texts, defaultPolicy, expirationTime);
     }
 
     /**
@@ -191,30 +195,34 @@ public final class StateTokenResolver implements TokenResolver {
     private void add(State state, AclGrants grants, List<AclPolicy> policies) {
         for (AclGrants.Link link : grants.policies()) {
             AclPolicy policy = state.table(AclTables.POLICIES).get(link.id());
-            if (policy != null && isHere(policy.datacenters())) {
+            if (policy != null && appliesToThisDatacenter(policy.datacenters())) {
                 policies.add(policy);
             }
         }
         grants.serviceIdentities().stream()
-                .filter(identity -> isHere(identity.datacenters()))
+                .filter(identity -> appliesToThisDatacenter(identity.datacenters()))
                 .map(each ->
-                        made("service identity " + each.serviceName(), PolicyTemplates.rules(each)))
+                        syntheticPolicy(
+                                "service identity " + each.serviceName(),
+                                PolicyTemplates.rules(each)))
                 .forEach(policies::add);
         grants.nodeIdentities().stream()
                 .filter(identity -> identity.datacenter().equals(datacenter))
-                .map(each -> made("node identity " + each.nodeName(), PolicyTemplates.rules(each)))
+                .map(each ->
+                        syntheticPolicy(
+                                "node identity " + each.nodeName(), PolicyTemplates.rules(each)))
                 .forEach(policies::add);
         grants.templatedPolicies().stream()
-                .filter(policy -> isHere(policy.datacenters()))
-                .map(each -> made(each.templateName(), PolicyTemplates.rules(each)))
+                .filter(policy -> appliesToThisDatacenter(policy.datacenters()))
+                .map(each -> syntheticPolicy(each.templateName(), PolicyTemplates.rules(each)))
                 .forEach(policies::add);
     }
 
-    private static AclPolicy made(String name, String rules) {
+    private static AclPolicy syntheticPolicy(String name, String rules) {
         return AclPolicy.of("", name, "", rules);
     }
 
-    private boolean isHere(List<String> datacenters) {
+    private boolean appliesToThisDatacenter(List<String> datacenters) {
         return datacenters.isEmpty() || datacenters.contains(datacenter);
     }
 }

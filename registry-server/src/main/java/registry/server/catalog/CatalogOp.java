@@ -54,7 +54,7 @@ public sealed interface CatalogOp extends Op<Boolean> {
     record RecordElection(String node, long term) implements CatalogOp {
         @Override
         public Boolean apply(Tx tx) {
-            HealthHistoryTable.leaderElected(tx, node, term);
+            HealthHistoryTable.recordElection(tx, node, term);
             return true;
         }
     }

@@ -26,31 +26,33 @@ public final class CatalogPermissions {
      * checks, and {@code service:write} for an instance and its checks, under both the current and
      * the new service name.
      */
-    static void register(State state, Authorizer caller, CatalogRegistration r) {
-        Node node = CatalogTable.node(state, r.node());
+    static void register(State state, Authorizer caller, CatalogRegistration registration) {
+        Node node = CatalogTable.node(state, registration.node());
         // Without this case, re-registering an unchanged node would need no permission at all.
-        boolean onlyNode = r.service() == null && r.checks().isEmpty();
-        if (node == null || onlyNode || !r.skipNodeUpdate() && changes(node, r)) {
-            putNode(state, caller, r.id(), r.node());
+        boolean onlyNode = registration.service() == null && registration.checks().isEmpty();
+        if (node == null
+                || onlyNode
+                || !registration.skipNodeUpdate() && changesNode(node, registration)) {
+            putNode(state, caller, registration.id(), registration.node());
         }
-        NodeService service = r.service();
+        NodeService service = registration.service();
         if (service != null) {
-            putService(state, caller, r.node(), service);
+            putService(state, caller, registration.node(), service);
         }
-        for (HealthCheck check : r.checks()) {
-            boolean ofService =
+        for (HealthCheck check : registration.checks()) {
+            boolean belongsToService =
                     service != null
                             && Keys.fold(idOf(service)).equals(Keys.fold(check.serviceId()));
-            String future = service == null || !ofService ? null : service.service();
-            putCheck(state, caller, r.node(), check, future);
+            String newServiceName = service == null || !belongsToService ? null : service.service();
+            putCheck(state, caller, registration.node(), check, newServiceName);
         }
     }
 
-    private static boolean changes(Node known, CatalogRegistration r) {
-        return !Keys.fold(known.id()).equals(Keys.fold(r.id()))
-                || !known.address().equals(r.address())
-                || !same(known.taggedAddresses(), r.taggedAddresses())
-                || !same(known.meta(), r.nodeMeta());
+    private static boolean changesNode(Node existing, CatalogRegistration registration) {
+        return !Keys.fold(existing.id()).equals(Keys.fold(registration.id()))
+                || !existing.address().equals(registration.address())
+                || !same(existing.taggedAddresses(), registration.taggedAddresses())
+                || !same(existing.meta(), registration.nodeMeta());
     }
 
     private static boolean same(
@@ -63,22 +65,22 @@ public final class CatalogPermissions {
      * it needs {@code node:write} on that node too.
      */
     public static void putNode(State state, Authorizer caller, String id, String name) {
-        writeNode(state, caller, name);
-        Node holder = id.isEmpty() ? null : CatalogTable.nodeById(state, id);
-        if (holder != null) {
-            caller.require(Permission.write(Resource.NODE, holder.node()), name);
+        requireNodeWrite(state, caller, name);
+        Node sameId = id.isEmpty() ? null : CatalogTable.nodeById(state, id);
+        if (sameId != null) {
+            caller.require(Permission.write(Resource.NODE, sameId.node()), name);
         }
     }
 
     public static void putService(
             State state, Authorizer caller, String node, NodeService service) {
-        writeService(state, caller, service.service());
+        requireServiceWrite(state, caller, service.service());
         for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
-            writeService(state, caller, destination);
+            requireServiceWrite(state, caller, destination);
         }
-        Instance known = CatalogTable.instance(state, node, idOf(service));
-        if (known != null) {
-            writeInstance(state, caller, known);
+        Instance existing = CatalogTable.instance(state, node, idOf(service));
+        if (existing != null) {
+            requireInstanceWrite(state, caller, existing);
         }
     }
 
@@ -97,16 +99,16 @@ public final class CatalogPermissions {
             Authorizer caller,
             String node,
             HealthCheck check,
-            @Nullable String future) {
-        if (future == null) {
-            writeBound(state, caller, node, check.serviceId());
+            @Nullable String newServiceName) {
+        if (newServiceName == null) {
+            requireOwnerWrite(state, caller, node, check.serviceId());
         } else {
-            writeService(state, caller, future);
+            requireServiceWrite(state, caller, newServiceName);
         }
         String id = check.checkId().isEmpty() ? check.name() : check.checkId();
-        HealthCheck known = CatalogTable.check(state, node, id);
-        if (known != null) {
-            writeBound(state, caller, node, known.serviceId());
+        HealthCheck existing = CatalogTable.check(state, node, id);
+        if (existing != null) {
+            requireOwnerWrite(state, caller, node, existing.serviceId());
         }
     }
 
@@ -114,20 +116,21 @@ public final class CatalogPermissions {
      * Requires write permission on the instance, or on the node if the service ID is empty or
      * unknown.
      */
-    private static void writeBound(State state, Authorizer caller, String node, String serviceId) {
+    private static void requireOwnerWrite(
+            State state, Authorizer caller, String node, String serviceId) {
         Instance instance =
                 serviceId.isEmpty() ? null : CatalogTable.instance(state, node, serviceId);
         if (instance == null) {
-            writeNode(state, caller, node);
+            requireNodeWrite(state, caller, node);
         } else {
-            writeInstance(state, caller, instance);
+            requireInstanceWrite(state, caller, instance);
         }
     }
 
-    private static void writeInstance(State state, Authorizer caller, Instance instance) {
+    private static void requireInstanceWrite(State state, Authorizer caller, Instance instance) {
         NodeService service = instance.service();
         caller.require(Permission.write(Resource.SERVICE, service.service()), service.id());
-        writeService(state, caller, service.service());
+        requireServiceWrite(state, caller, service.service());
     }
 
     /**
@@ -136,19 +139,22 @@ public final class CatalogPermissions {
      * @param requestedName the name or ID by which the request refers to the node, for the error
      *     message
      */
-    public static void readNode(State state, Authorizer caller, String name, String asked) {
-        caller.require(Permission.read(Resource.NODE, CatalogTable.spelled(state, name)), asked);
+    public static void readNode(State state, Authorizer caller, String name, String requestedName) {
+        caller.require(
+                Permission.read(Resource.NODE, CatalogTable.storedNodeName(state, name)),
+                requestedName);
     }
 
-    private static void writeNode(State state, Authorizer caller, String name) {
-        caller.require(Permission.write(Resource.NODE, CatalogTable.spelled(state, name)), name);
+    private static void requireNodeWrite(State state, Authorizer caller, String name) {
+        caller.require(
+                Permission.write(Resource.NODE, CatalogTable.storedNodeName(state, name)), name);
     }
 
     /**
      * Requires write permission on every registered spelling of a service name, because names that
      * differ only in case are one service.
      */
-    private static void writeService(State state, Authorizer caller, String name) {
+    private static void requireServiceWrite(State state, Authorizer caller, String name) {
         caller.require(Permission.write(Resource.SERVICE, name));
         for (Instance instance : CatalogTable.instancesOf(state, name)) {
             if (!instance.service().service().equals(name)) {
@@ -170,13 +176,13 @@ public final class CatalogPermissions {
         }
         Instance instance =
                 serviceId.isEmpty() ? null : CatalogTable.instance(state, target.node(), serviceId);
-        Permission ofNode =
-                Permission.write(Resource.NODE, CatalogTable.spelled(state, target.node()));
+        Permission nodeWrite =
+                Permission.write(Resource.NODE, CatalogTable.storedNodeName(state, target.node()));
         caller.requireEither(
                 instance == null
-                        ? ofNode
+                        ? nodeWrite
                         : Permission.write(Resource.SERVICE, instance.service().service()),
-                ofNode,
+                nodeWrite,
                 instance == null
                         ? target.node()
                         : target.serviceId().isEmpty() ? target.checkId() : serviceId);

@@ -26,8 +26,8 @@ public final class CatalogTable {
     public static final TableDef<Node> NODES =
             TableDef.of("nodes", Node.class, node -> Keys.fold(node.node()), List.of(BY_ID))
                     .carriedBy(
-                            (node, here, into) ->
-                                    node.withIndexes(node.createIndex(), into.index()),
+                            (node, current, offset) ->
+                                    node.withIndexes(node.createIndex(), offset.index()),
                             IndexKeys.NODES);
 
     public static final TableDef.SecondaryIndex<Instance> BY_NAME =
@@ -36,13 +36,13 @@ public final class CatalogTable {
     public static final TableDef<Instance> INSTANCES =
             TableDef.of("services", Instance.class, Instance::key, List.of(BY_NAME))
                     .carriedBy(
-                            (row, here, into) ->
+                            (row, current, offset) ->
                                     new Instance(
                                             row.node(),
                                             row.service()
                                                     .withIndexes(
                                                             row.service().createIndex(),
-                                                            into.index())),
+                                                            offset.index())),
                             IndexKeys.SERVICES,
                             IndexKeys.EXTINCTION);
 
@@ -62,7 +62,8 @@ public final class CatalogTable {
                             check -> checkKey(check.node(), check.checkId()),
                             List.of(BY_INSTANCE, BY_SERVICE))
                     .carriedBy(
-                            (check, here, into) -> check.with(c -> c.modifyIndex = into.index()),
+                            (check, current, offset) ->
+                                    check.with(c -> c.modifyIndex = offset.index()),
                             IndexKeys.CHECKS);
 
     private CatalogTable() {}
@@ -75,7 +76,7 @@ public final class CatalogTable {
      * Returns the node's name in its stored case, or the argument if the node is unknown. Node
      * lookups ignore case but ACL rules do not, so rules are matched against the stored name.
      */
-    public static String spelled(StateView state, String node) {
+    public static String storedNodeName(StateView state, String node) {
         Node known = node(state, node);
         return known == null ? node : known.node();
     }
@@ -137,14 +138,14 @@ public final class CatalogTable {
         return state.table(CHECKS).group(BY_INSTANCE, Keys.join(node, "")).values();
     }
 
-    public static Collection<HealthCheck> ownChecks(StateView state, Instance instance) {
+    public static Collection<HealthCheck> instanceChecks(StateView state, Instance instance) {
         return state.table(CHECKS).group(BY_INSTANCE, instance.key()).values();
     }
 
     /** Returns an instance with its node and all checks that affect it, node checks first. */
     public static ServiceEntry entry(StateView state, Instance instance) {
         var checks = new ArrayList<>(nodeChecks(state, instance.node()));
-        checks.addAll(ownChecks(state, instance));
+        checks.addAll(instanceChecks(state, instance));
         return new ServiceEntry(nodeOf(state, instance), instance.service(), checks);
     }
 

@@ -22,7 +22,7 @@ public final class HealthHistoryTable {
      */
     static final int MAX_PER_CHECK = 100;
 
-    static final int MAX = 20_000;
+    static final int MAX_CHANGES = 20_000;
 
     /**
      * The limit for the names and IDs of a change together. It bounds the table in bytes: changes
@@ -32,7 +32,7 @@ public final class HealthHistoryTable {
 
     private static final HexFormat HEX = HexFormat.of();
     private static final int INDEX_DIGITS = 12;
-    private static final int PART_DIGITS = 5;
+    private static final int SEQUENCE_DIGITS = 5;
 
     private static final TableDef.SecondaryIndex<HealthChange> BY_SUBJECT =
             new TableDef.SecondaryIndex<>(HealthHistoryTable::subject);
@@ -50,14 +50,14 @@ public final class HealthHistoryTable {
      *
      * @param before the previous version of the check, or null if it is new
      */
-    static void checkPut(Tx tx, @Nullable HealthCheck before, HealthCheck check) {
-        boolean news =
+    static void recordCheckUpdate(Tx tx, @Nullable HealthCheck before, HealthCheck check) {
+        boolean shouldRecord =
                 before != null
                         ? !before.status().equals(check.status())
                         : check.checkId().equals(HealthCheck.SERF_HEALTH)
                                 || !check.status().equals(HealthCheck.PASSING)
                                         && !reason(check).isEmpty();
-        if (news) {
+        if (shouldRecord) {
             String from = before == null ? "" : before.status();
             add(tx, check.since(), check, from, check.status(), reason(check));
         }
@@ -66,15 +66,15 @@ public final class HealthHistoryTable {
     /**
      * Records the removal of a check. Not called for checks that are removed with their service.
      */
-    static void checkGone(Tx tx, HealthCheck check) {
+    static void recordCheckRemoval(Tx tx, HealthCheck check) {
         add(tx, tx.wallClock(), check, check.status(), "", "");
     }
 
-    static void instanceCame(Tx tx, String node, NodeService service) {
+    static void recordInstanceAdded(Tx tx, String node, NodeService service) {
         add(tx, tx.wallClock(), instance(node, service), "", HealthCheck.PASSING, "");
     }
 
-    static void instanceGone(Tx tx, String node, NodeService service) {
+    static void recordInstanceRemoved(Tx tx, String node, NodeService service) {
         add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", "");
     }
 
@@ -88,7 +88,7 @@ public final class HealthHistoryTable {
     }
 
     /** Records that a server has been elected leader for a Raft term. */
-    static void leaderElected(Tx tx, String node, long term) {
+    static void recordElection(Tx tx, String node, long term) {
         HealthCheck subject =
                 HealthCheck.of(check -> {
                     check.node = node;
@@ -99,18 +99,23 @@ public final class HealthHistoryTable {
     }
 
     private static void add(
-            Tx tx, @Nullable Instant time, HealthCheck of, String from, String to, String output) {
+            Tx tx,
+            @Nullable Instant time,
+            HealthCheck check,
+            String from,
+            String to,
+            String output) {
         if (time == null) {
             // Imports have no wall-clock time and are not recorded; see Tx.wallClock.
             return;
         }
         int namesLength =
                 Stream.of(
-                                of.node(),
-                                of.checkId(),
-                                of.name(),
-                                of.serviceId(),
-                                of.serviceName(),
+                                check.node(),
+                                check.checkId(),
+                                check.name(),
+                                check.serviceId(),
+                                check.serviceName(),
                                 from,
                                 to)
                         .mapToInt(String::length)
@@ -122,21 +127,21 @@ public final class HealthHistoryTable {
                 new HealthChange(
                         nextId(tx),
                         time,
-                        of.node(),
-                        of.checkId(),
-                        of.name(),
-                        of.serviceId(),
-                        of.serviceName(),
+                        check.node(),
+                        check.checkId(),
+                        check.name(),
+                        check.serviceId(),
+                        check.serviceName(),
                         from,
                         to,
                         HealthChange.firstLine(output));
         tx.put(CHANGES, change);
-        var ofSubject = tx.table(CHANGES).group(BY_SUBJECT, subject(change));
-        if (ofSubject.size() > MAX_PER_CHECK) {
-            tx.delete(CHANGES, ofSubject.firstKey());
+        var subjectChanges = tx.table(CHANGES).group(BY_SUBJECT, subject(change));
+        if (subjectChanges.size() > MAX_PER_CHECK) {
+            tx.delete(CHANGES, subjectChanges.firstKey());
         }
         var all = tx.table(CHANGES).rows();
-        if (all.size() > MAX) {
+        if (all.size() > MAX_CHANGES) {
             tx.delete(CHANGES, all.firstKey());
         }
         tx.bumpIndex(IndexKeys.HISTORY);
@@ -150,11 +155,11 @@ public final class HealthHistoryTable {
         String prefix = HEX.toHexDigits(tx.index(), INDEX_DIGITS) + "-";
         var all = tx.table(CHANGES).rows();
         String last = all.isEmpty() ? "" : all.lastKey();
-        int part =
+        int sequence =
                 last.startsWith(prefix)
                         ? HexFormat.fromHexDigits(last, prefix.length(), last.length()) + 1
                         : 0;
-        return prefix + HEX.toHexDigits(part, PART_DIGITS);
+        return prefix + HEX.toHexDigits(sequence, SEQUENCE_DIGITS);
     }
 
     private static String reason(HealthCheck check) {

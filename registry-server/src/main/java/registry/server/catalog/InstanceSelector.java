@@ -43,17 +43,17 @@ public record InstanceSelector(
     }
 
     /** Returns whether the selection depends on node metadata. */
-    public boolean byNode() {
+    public boolean filtersByNode() {
         return !nodeMeta.isEmpty();
     }
 
     public Stream<Instance> instances(State state, String service) {
         return rows(state, CatalogTable.instancesOf(state, service), Instance::node)
-                .filter(instance -> takes(instance.service()));
+                .filter(instance -> matches(instance.service()));
     }
 
     public <R> Stream<R> rows(State state, Collection<R> rows, Function<R, String> node) {
-        return nearFirst(near, rows.stream().filter(row -> takes(state, node.apply(row))), node);
+        return nearFirst(near, rows.stream().filter(row -> matches(state, node.apply(row))), node);
     }
 
     /**
@@ -69,7 +69,7 @@ public record InstanceSelector(
                         Comparator.comparing(row -> !Keys.fold(node.apply(row)).equals(name)));
     }
 
-    boolean takes(State state, String nodeName) {
+    boolean matches(State state, String nodeName) {
         if (nodeMeta.isEmpty()) {
             return true;
         }
@@ -86,7 +86,7 @@ public record InstanceSelector(
         return true;
     }
 
-    private boolean takes(NodeService service) {
+    private boolean matches(NodeService service) {
         for (String tag : tags) {
             if (service.tags().stream().noneMatch(tag::equalsIgnoreCase)) {
                 return false;

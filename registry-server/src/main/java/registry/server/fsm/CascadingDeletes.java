@@ -37,7 +37,7 @@ final class CascadingDeletes {
             } else if (deletion.table() == CatalogTable.NODES) {
                 String node = ((Node) deletion.row()).node();
                 SessionTable.nodeGone(tx, node);
-                AclTables.release(tx, node);
+                AclTables.unbindNode(tx, node);
             }
         }
         // The sessions that have ended are complete only now.

@@ -133,11 +133,11 @@ public final class HealthEndpoint {
         InstanceSelector selection = InstanceSelector.of(request);
         Predicate<HealthCheck> filter = Filter.of(request.first("filter"), HealthCheck.class);
         return ReadPlan.of(
-                selection.byNode() ? List.of(watch, IndexKeys.NODES) : List.of(watch),
+                selection.filtersByNode() ? List.of(watch, IndexKeys.NODES) : List.of(watch),
                 state ->
                         Math.max(
                                 state.index(IndexKeys.CHECKS),
-                                selection.byNode() ? state.index(IndexKeys.NODES) : 0),
+                                selection.filtersByNode() ? state.index(IndexKeys.NODES) : 0),
                 (state, _) ->
                         selection
                                 .rows(state, rows.apply(state), HealthCheck::node)

@@ -83,6 +83,6 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
                 instance.service().tags().stream()
                         .mapToLong(tag -> tag.length() + TAG_OVERHEAD)
                         .sum();
-        return tagsLength * CatalogTable.ownChecks(state, instance).size();
+        return tagsLength * CatalogTable.instanceChecks(state, instance).size();
     }
 }

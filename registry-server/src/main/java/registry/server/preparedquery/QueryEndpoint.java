@@ -135,7 +135,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         if (query.isTemplate()) {
             caller.requirePrefix(right, asked);
         } else if (query.name().isEmpty() && session != null) {
-            String node = CatalogTable.spelled(state, session.session().node());
+            String node = CatalogTable.storedNodeName(state, session.session().node());
             caller.requireEither(Permission.write(Resource.SESSION, node), right, asked);
         } else {
             caller.require(right, asked);

@@ -191,7 +191,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     private static Permission rightOf(State state, Session session) {
-        return Permission.write(Resource.SESSION, CatalogTable.spelled(state, session.node()));
+        return Permission.write(
+                Resource.SESSION, CatalogTable.storedNodeName(state, session.node()));
     }
 
     private static String id(ServerRequest request) {

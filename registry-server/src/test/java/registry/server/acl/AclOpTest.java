@@ -70,7 +70,7 @@ final class AclOpTest {
                 new AclToken("a1", "s1", "t", List.of(), AclGrants.NONE, false, end, "", "h", 1, 1);
         var source =
                 new AclReplicationPayload("c", there, true, List.of(), List.of(), List.of(token));
-        assertThat(new ReplicatedAclTable.Difference(State.empty(), source).op().tokens())
+        assertThat(new ReplicatedAclTable.Difference(State.empty(), source).nextCommand().tokens())
                 .extracting(AclOp.CreateToken::lifetimeMillis)
                 .containsExactly(90_000L);
     }

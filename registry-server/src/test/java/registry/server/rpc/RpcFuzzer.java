@@ -51,7 +51,7 @@ public final class RpcFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         new LogProposer(TEST.consensus, (Fsm) TEST.consensus.applier(), () -> 0)
-                .propose(AclRequestParser.begin("root"));
+                .propose(AclRequestParser.initialize("root"));
         TEST.register(REGISTRATION);
         var snapshot = new ByteArrayOutputStream();
         TEST.consensus.applier().snapshot().writeTo(snapshot);

@@ -36,7 +36,7 @@ public final class SnapshotFuzzer {
             test.write(
                     "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "s")));
             var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
-            log.propose(AclRequestParser.begin("secret"));
+            log.propose(AclRequestParser.initialize("secret"));
             var snapshot = new ByteArrayOutputStream();
             test.consensus.applier().snapshot().writeTo(snapshot);
             Corpus.add(snapshot.toByteArray());

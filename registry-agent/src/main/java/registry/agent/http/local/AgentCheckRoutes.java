@@ -65,7 +65,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     private ApiResponse register(ApiRequest request) {
         CheckDefinition check =
                 RequestBodyDecoder.read(request.body(), AgentCheckRoutes::definition);
-        DefinitionValidator.registeredCheckFault(check)
+        DefinitionValidator.validateStandaloneCheck(check)
                 .ifPresent(error -> {
                     throw ApiException.badRequest(error);
                 });

@@ -131,11 +131,11 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         List<CheckDefinition> checks =
                 submitted.checks().stream().map(check -> check.withAliasToken(token)).toList();
         ServiceDefinition service = submitted.with(token, checks, submitted.weights());
-        DefinitionValidator.serviceFault(service)
+        DefinitionValidator.validateService(service)
                 .ifPresent(error -> {
                     throw ApiException.badRequest(error);
                 });
-        DefinitionValidator.taggedAddressFault(service.taggedAddresses())
+        DefinitionValidator.validateTaggedAddresses(service.taggedAddresses())
                 .ifPresent(error -> {
                     throw ApiException.rejected(error);
                 });

@@ -325,7 +325,7 @@ final class HealthEvaluator {
         for (Instance instance : instances) {
             // Node checks come first so that they win a tie: they often cause the other failures.
             var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
-            checks.addAll(CatalogTable.ownChecks(state, instance));
+            checks.addAll(CatalogTable.instanceChecks(state, instance));
             checksByInstance.add(checks);
             HealthCheck worst = worstCheck(checks);
             conditions.add(worst == null ? CheckSeverity.NONE : condition(worst));

@@ -23,7 +23,7 @@ import registry.api.Weights;
 import registry.api.compat.RequestBodyDecoder;
 
 /** Bodies are read as Go reads them, and refused in its words. */
-class GoBodyTest {
+class RequestBodyDecoderTest {
     private static void assertRefused(ThrowingCallable read, String text) {
         var error = catchThrowableOfType(ApiException.class, read);
         assertThat(error.kind()).isEqualTo(ApiException.Kind.BAD_REQUEST);
@@ -127,7 +127,7 @@ class GoBodyTest {
         String json =
                 "{\"Name\":\"x\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"10s\"}}"
                         .formatted("c".repeat(256));
-        assertThat(DefinitionValidator.serviceFault(service(bytes(json))))
+        assertThat(DefinitionValidator.validateService(service(bytes(json))))
                 .contains("Invalid check: Check name and ID are limited to 255 characters");
     }
 
@@ -210,7 +210,7 @@ class GoBodyTest {
                 "{%s}|\"Check\":{}"
             })
     void largeBodiesAreLittleWork(String form, String element) {
-        assertLittleWork(form, element, GoBodyTest::service);
+        assertLittleWork(form, element, RequestBodyDecoderTest::service);
     }
 
     @ParameterizedTest
@@ -223,7 +223,7 @@ class GoBodyTest {
                 "{\"Node\":\"a\",\"Service\":{\"Tags\":[%s]}}|\"\""
             })
     void soAreThoseForTheCatalogue(String form, String element) {
-        assertLittleWork(form, element, GoBodyTest::registration);
+        assertLittleWork(form, element, RequestBodyDecoderTest::registration);
     }
 
     @ParameterizedTest
@@ -232,7 +232,7 @@ class GoBodyTest {
             quoteCharacter = '`',
             value = {"[%s]|{}", "[%s]|{\"KV\":{}}", "[%s]|{\"Check\":{\"Check\":{}}}", "[%s]|null"})
     void soAreTransactions(String form, String element) {
-        assertLittleWork(form, element, GoBodyTest::txn);
+        assertLittleWork(form, element, RequestBodyDecoderTest::txn);
     }
 
     private static void assertLittleWork(String form, String element, Consumer<byte[]> reader) {
