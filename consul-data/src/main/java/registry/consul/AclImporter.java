@@ -26,9 +26,12 @@ import registry.server.acl.AclTables;
 import registry.server.acl.StoredToken;
 import registry.server.state.Op;
 
-/** Makes what Consul's snapshots and log say of tokens, policies and roles into operations. */
+/**
+ * Converts the tokens, policies and roles in Consul's snapshots and Raft log to operations on the
+ * state.
+ */
 final class AclImporter {
-    /** From the beginning of the year 1, where Go counts from. */
+    /** The seconds from the start of year 1, which is Go's epoch, to the Unix epoch. */
     private static final long SECONDS_TO_1970 = 62_135_596_800L;
 
     private AclImporter() {}
@@ -61,7 +64,7 @@ final class AclImporter {
         var ops = new ArrayList<Op<?>>();
         for (JsonNode value : rows) {
             ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
-            // Its bytes are no text, and another hash is made here.
+            // Consul's hash is binary, and the registry computes its own.
             row.remove("Hash");
             ops.add(
                     switch (type) {
@@ -102,7 +105,10 @@ final class AclImporter {
         return all(ops);
     }
 
-    /** Gives imported tokens the rest of their time, and removes those that have expired. */
+    /**
+     * Returns an operation that schedules the expiry of imported tokens and removes those that have
+     * already expired.
+     */
     static Op<?> restartExpiry(Instant now) {
         return tx -> {
             for (StoredToken row : List.copyOf(tx.table(AclTables.TOKENS).rows().values())) {
@@ -120,7 +126,10 @@ final class AclImporter {
         };
     }
 
-    /** Before Consul 1.4 tokens had rules of their own, and a rule's name was always a prefix. */
+    /**
+     * Converts the rules of a legacy token to a policy. Before Consul 1.4, a token had its own
+     * rules, and every rule matched a prefix.
+     */
     private static AclPolicy legacy(String accessorId, String rules) throws IOException {
         String name = "legacy-" + accessorId;
         String id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
@@ -138,7 +147,10 @@ final class AclImporter {
         return AclPolicy.of(id, name, "", prefixes);
     }
 
-    /** Go's binary form: version, seconds, nanoseconds, zone. */
+    /**
+     * Converts Go's binary time format (version, seconds, nanoseconds, zone) to RFC 3339. Returns
+     * an empty string for a missing time.
+     */
     private static String time(JsonNode value) throws IOException {
         byte[] bytes = value.isNull() || value.isMissingNode() ? null : value.binaryValue();
         if (bytes == null || bytes.length < 13) {
@@ -148,7 +160,7 @@ final class AclImporter {
         return Instant.ofEpochSecond(in.getLong() - SECONDS_TO_1970, in.getInt()).toString();
     }
 
-    /** A time as Go writes it, in UTC. */
+    /** Converts an RFC 3339 time to Go's binary time format, in UTC. */
     static byte[] binary(String time) {
         Instant instant = Instant.parse(time);
         return ByteArrays.of(

@@ -16,9 +16,9 @@ import org.apache.commons.io.function.IOBiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the buckets of a BoltDB file, in which Consul keeps its Raft log. A tree of pages: those in
- * the middle lead to others, the leaves hold keys and values. Source: the comments of
- * go.etcd.io/bbolt, page.go and db.go
+ * Reads the buckets of a BoltDB file, in which Consul stores its Raft log. The file is a B+ tree:
+ * branch pages point to other pages, and leaf pages contain the keys and values. See page.go and
+ * db.go in go.etcd.io/bbolt.
  */
 record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable {
     private static final int MAGIC = 0xED0CDAED;
@@ -33,7 +33,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
 
     private record Meta(int pageSize, long root, long transaction) {}
 
-    /** Opens it for reading only. */
+    /** Opens the file for reading. */
     static BoltFile open(Path path) throws IOException {
         FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
         try {
@@ -44,10 +44,14 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         }
     }
 
-    /** The first two pages take turns: what was written last and whole counts. */
+    /**
+     * Returns the valid meta page with the highest transaction ID. BoltDB writes the two meta pages
+     * alternately.
+     */
     private static Meta newest(FileChannel file, Path path) throws IOException {
         Meta newest = null;
-        // The size of a page is known from the first one, which may be the damaged one.
+        // The first page records the page size, but it may be corrupt. Try the second page at each
+        // common page size.
         for (long at : new long[] {0, 1 << 12, 1 << 13, 1 << 14, 1 << 16}) {
             Meta meta = at + PAGE_HEADER + META_BYTES > file.size() ? null : meta(file, path, at);
             if (meta != null && (newest == null || meta.transaction > newest.transaction)) {
@@ -55,7 +59,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
             }
         }
         if (newest == null) {
-            throw new IOException(path + " is no BoltDB file, or damaged at its beginning");
+            throw new IOException(path + " is not a BoltDB file, or its meta pages are corrupt");
         }
         return newest;
     }
@@ -65,7 +69,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         if (in.getInt(0) != MAGIC || in.getInt(4) != VERSION) {
             return null;
         }
-        // FNV-1a over all before it.
+        // The checksum is FNV-1a over the preceding fields.
         long sum = 0xcbf29ce484222325L;
         for (int i = 0; i < META_BYTES - Long.BYTES; i++) {
             sum = (sum ^ Byte.toUnsignedInt(in.get(i))) * 0x100000001b3L;
@@ -76,8 +80,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     }
 
     /**
-     * Hands out the keys of a bucket, in the order of their bytes, with their values; nothing when
-     * there is none of that name.
+     * Visits the keys and values of a bucket in byte order. Does nothing if the bucket does not
+     * exist.
      */
     void each(String bucket, IOBiConsumer<byte[], byte[]> visitor) throws IOException {
         byte[] name = bucket.getBytes(StandardCharsets.UTF_8);
@@ -89,7 +93,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
                     if (isBucket && Arrays.equals(key, name)) {
                         ByteBuffer in = ByteBuffer.wrap(value).order(ByteOrder.LITTLE_ENDIAN);
                         long root = in.getLong(0);
-                        // A small bucket lies in the very value, as a page behind its header.
+                        // A small bucket is stored inline, as a page that follows the bucket
+                        // header.
                         ByteBuffer first =
                                 root == 0
                                         ? in.slice(PAGE_HEADER, value.length - PAGE_HEADER)
@@ -113,7 +118,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
                 if (flags == BRANCH) {
                     long child = page.getLong(at + 8);
                     if (!seen.add(child)) {
-                        throw new IOException(path + " is damaged: page " + child + " comes twice");
+                        throw new IOException(
+                                path + " is corrupt: page " + child + " is referenced twice");
                     }
                     walk(page(child), seen, elements);
                 } else if (flags == LEAF) {
@@ -124,11 +130,11 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
                             bytes(page, from + keyBytes, page.getInt(at + 12)),
                             page.getInt(at) == BUCKET);
                 } else {
-                    throw new IOException(path + " is damaged: a page of the kind " + flags);
+                    throw new IOException(path + " is corrupt: unexpected page type " + flags);
                 }
             }
         } catch (IndexOutOfBoundsException | NegativeArraySizeException e) {
-            throw new IOException(path + " is damaged: an entry leads out of its page", e);
+            throw new IOException(path + " is corrupt: an entry extends beyond its page", e);
         }
     }
 
@@ -139,13 +145,13 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         return bytes;
     }
 
-    /** A page with those that it continues on. */
+    /** Reads a page and its overflow pages. */
     private ByteBuffer page(long id) throws IOException {
         long at = id * meta.pageSize;
         long overflow = Integer.toUnsignedLong(read(file, path, at, PAGE_HEADER).getInt(12));
         long length = (overflow + 1) * meta.pageSize;
         if (length > MAX_PAGE_BYTES) {
-            throw new IOException(path + " is damaged: a page of " + length + " bytes");
+            throw new IOException(path + " is corrupt: a page has " + length + " bytes");
         }
         return read(file, path, at, (int) length);
     }
@@ -153,12 +159,12 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     private static ByteBuffer read(FileChannel file, Path path, long at, int length)
             throws IOException {
         if (at < 0 || at + length > file.size()) {
-            throw new EOFException(path + " is cut off");
+            throw new EOFException(path + " is truncated");
         }
         ByteBuffer buffer = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
         while (buffer.hasRemaining()) {
             if (file.read(buffer, at + buffer.position()) < 0) {
-                throw new EOFException(path + " is cut off");
+                throw new EOFException(path + " is truncated");
             }
         }
         return buffer.flip();

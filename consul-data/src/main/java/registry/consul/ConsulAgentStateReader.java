@@ -19,12 +19,12 @@ import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
- * What was registered over the API of a Consul agent and lies in its data directory: a file of JSON
- * for each service below {@code services} and for each check below {@code checks}.
+ * The services and checks that were registered through a Consul agent's API. Consul stores one JSON
+ * file for each in the {@code services} and {@code checks} directories of its data directory.
  *
- * @param services as bodies of {@code PUT /v1/agent/service/register}
- * @param checks as bodies of {@code PUT /v1/agent/check/register}
- * @param unreadable files that could not be read, with the reason
+ * @param services the services, as bodies of {@code PUT /v1/agent/service/register}
+ * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}
+ * @param unreadable each file that could not be imported, with the reason
  */
 public record ConsulAgentStateReader(
         List<ObjectNode> services, List<ObjectNode> checks, List<String> unreadable) {
@@ -70,7 +70,7 @@ public record ConsulAgentStateReader(
         if (!Files.isDirectory(directory)) {
             return read;
         }
-        // Consul writes beside the file and renames.
+        // Skip the temporary files that Consul renames when a write is complete.
         try (DirectoryStream<Path> files =
                 Files.newDirectoryStream(
                         directory,
@@ -78,7 +78,8 @@ public record ConsulAgentStateReader(
             for (Path file : files) {
                 try {
                     JsonNode json = Json.tree(Files.readAllBytes(file));
-                    // Those of configuration files are read from there again.
+                    // Skip definitions from configuration files, which are loaded from those
+                    // files.
                     ObjectNode body =
                             text(json, "Source").equals("local") ? null : reader.apply(json);
                     if (body != null) {
@@ -96,10 +97,10 @@ public record ConsulAgentStateReader(
         JsonNode service = file.path("Service");
         String name = text(service, "Service");
         if (name.isEmpty()) {
-            throw new IllegalArgumentException("a service without a name");
+            throw new IllegalArgumentException("the service has no name");
         }
         if (!text(service, "Kind").isEmpty()) {
-            throw new IllegalArgumentException("a proxy of a mesh, which is not there");
+            throw new IllegalArgumentException("service mesh proxies are not supported");
         }
         ObjectNode body = service.deepCopy();
         body.retain(
@@ -117,20 +118,22 @@ public record ConsulAgentStateReader(
     }
 
     /**
-     * @param statuses that were reported and still hold, by the check's id
+     * Converts a persisted check to a registration.
+     *
+     * @param statuses the unexpired statuses of TTL checks, by check ID
      */
     private static ObjectNode check(JsonNode file, Map<String, String> statuses) {
         JsonNode check = file.path("Check");
         String id = text(check, "CheckID");
         if (id.isEmpty()) {
-            throw new IllegalArgumentException("a check without an id");
+            throw new IllegalArgumentException("the check has no ID");
         }
         ObjectNode body = Json.mapper().createObjectNode();
         if (file.path("ChkType") instanceof ObjectNode type) {
             body.setAll(type);
         }
         if (!text(body, "OSService").isEmpty()) {
-            throw new IllegalArgumentException("a check of the kind OSService");
+            throw new IllegalArgumentException("OSService checks are not supported");
         }
         body.remove(List.of("CheckID", "OSService", "ProxyHTTP", "ProxyGRPC"));
         for (String name : List.of("Name", "Notes", "ServiceID")) {

@@ -21,8 +21,8 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 import registry.common.util.Sha256;
 
 /**
- * An archive of Consul's {@code snapshot save}: a gzipped tar of {@code meta.json}, {@code
- * state.bin} and their {@code SHA256SUMS}.
+ * An archive from {@code consul snapshot save}: a gzipped tar file of {@code meta.json}, {@code
+ * state.bin} and {@code SHA256SUMS}.
  */
 record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements ConsulState {
     static final String META = "meta.json";
@@ -31,7 +31,10 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
 
     private static final int MAX_META = 1 << 20;
 
-    /** Whether the file is a gzipped tar, as no snapshot of this program is. */
+    /**
+     * Returns whether the file is a gzipped tar file. The registry's own snapshots have another
+     * format.
+     */
     static boolean isOne(Path file) throws IOException {
         try (InputStream in = unzip(file)) {
             byte[] header = in.readNBytes(TarConstants.DEFAULT_RCDSIZE);
@@ -41,7 +44,7 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
         }
     }
 
-    /** Reads all of the archive and compares its checksums. */
+    /** Reads the whole archive and verifies its checksums. */
     static ConsulArchive verify(Path file) throws IOException {
         Map<String, String> sums = new HashMap<>();
         Map<String, byte[]> small = new HashMap<>();
@@ -59,7 +62,7 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
                                 stateBytes = content.transferTo(OutputStream.nullOutputStream());
                         default ->
                                 throw new IOException(
-                                        "this is no snapshot of Consul: the archive has a file \"%s\""
+                                        "not a Consul snapshot: unexpected file \"%s\" in the archive"
                                                 .formatted(name));
                     }
                     sums.put(name, HexFormat.of().formatHex(digest.digest()));
@@ -70,9 +73,9 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
                 in.transferTo(OutputStream.nullOutputStream());
             }
         } catch (EOFException e) {
-            throw new IOException("the snapshot of Consul is cut off: unexpected EOF", e);
+            throw new IOException("the Consul snapshot is truncated: unexpected EOF", e);
         } catch (ZipException e) {
-            throw new IOException("the snapshot of Consul is damaged: " + e.getMessage(), e);
+            throw new IOException("the Consul snapshot is corrupt: " + e.getMessage(), e);
         }
         compare(new String(required(small, SUMS), StandardCharsets.UTF_8), sums);
         return new ConsulArchive(file, SnapshotMeta.of(required(small, META)), stateBytes);
@@ -81,19 +84,22 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     private static <T> T required(Map<String, T> found, String name) throws IOException {
         T value = found.get(name);
         if (value == null) {
-            throw new IOException("this is no snapshot of Consul: the archive has no " + name);
+            throw new IOException("not a Consul snapshot: the archive has no " + name);
         }
         return value;
     }
 
     private static byte[] small(InputStream content, String name, long size) throws IOException {
         if (size > MAX_META) {
-            throw new IOException("this is no snapshot of Consul: %s is too large".formatted(name));
+            throw new IOException("not a Consul snapshot: %s is too large".formatted(name));
         }
         return content.readAllBytes();
     }
 
-    /** Lines of {@code HEX NAME}, in any order. */
+    /**
+     * Compares the computed checksums with those in {@code SHA256SUMS}, which has one {@code HEX
+     * NAME} line per file.
+     */
     private static void compare(String expected, Map<String, String> sums) throws IOException {
         Map<String, String> listed = new HashMap<>();
         expected.lines()
@@ -103,7 +109,7 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
         for (String name : new String[] {META, STATE}) {
             if (!required(sums, name).equalsIgnoreCase(listed.get(name))) {
                 throw new IOException(
-                        "the snapshot of Consul is damaged: the checksum of %s does not match"
+                        "the Consul snapshot is corrupt: the checksum of %s does not match"
                                 .formatted(name));
             }
         }

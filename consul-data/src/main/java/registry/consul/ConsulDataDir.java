@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The data directory of a Consul server that has stopped: its newest good snapshot and the log
- * behind it. Nothing in it is changed.
+ * The data directory of a stopped Consul server: its newest valid snapshot and the log entries
+ * after it. This class never modifies the directory.
  */
 record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta meta)
         implements ConsulState {
@@ -31,7 +31,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
 
     private record Snapshot(Path directory, SnapshotMeta meta) {}
 
-    /** Whether a Consul server has left its state there. */
+    /** Returns whether the directory contains the Raft state of a Consul server. */
     static boolean isOne(Path directory) {
         Path raft = directory.resolve("raft");
         return Stream.of("raft.db", "snapshots", "wal")
@@ -39,10 +39,10 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     }
 
     /**
-     * Looks what is there; the index and term of its meta are those of the last entry.
+     * Opens the directory. The index and term of the result's metadata are those of the last log
+     * entry.
      *
-     * @throws IOException when its log is missing, unreadable or of a kind that this program does
-     *     not read
+     * @throws IOException if the log is missing, unreadable or in an unsupported format
      */
     static ConsulDataDir read(Path directory) throws IOException {
         Path raft = directory.resolve("raft");
@@ -51,9 +51,10 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
             Path wal = raft.resolve("wal");
             throw new IOException(
                     Files.exists(wal)
-                            ? "the log in %s has a form that can't be read: start this Consul once more and save a snapshot"
+                            ? ("the WAL log format in %s is not supported: start Consul again, save a "
+                                            + "snapshot, and import the snapshot")
                                     .formatted(wal)
-                            : "there is no " + logFile);
+                            : "missing Raft log " + logFile);
         }
         Snapshot snapshot = newestGood(raft.resolve("snapshots"));
         SnapshotMeta meta = snapshot == null ? SnapshotMeta.NONE : snapshot.meta;
@@ -96,7 +97,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
             if (isGood(each)) {
                 return each;
             }
-            log.error("a snapshot of Consul is damaged and left out: path={}", each.directory);
+            log.error("skipping corrupt Consul snapshot: path={}", each.directory);
         }
         return null;
     }
@@ -137,7 +138,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
                     "logs",
                     (key, value) -> {
                         if (key.length != Long.BYTES) {
-                            throw new IOException("Consul's log is damaged: an entry has no index");
+                            throw new IOException(
+                                    "Consul's Raft log is corrupt: an entry has no index");
                         }
                         long index = ByteBuffer.wrap(key).getLong();
                         if (index < next[0]) {
@@ -159,7 +161,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         }
     }
 
-    /** Joins the parts of commands that come in several entries. */
+    /** Passes a command to the visitor, reassembling it first if it spans several entries. */
     private static void command(
             RaftEntry entry,
             Map<Long, ByteArrayOutputStream> begun,
@@ -176,7 +178,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         ByteArrayOutputStream parts = begun.get(chunk.command());
         if (parts == null) {
             log.error(
-                    "a command of Consul began before its snapshot and is left out: index={}",
+                    "skipping Consul command whose first chunks precede the snapshot: index={}",
                     entry.index());
             return;
         }

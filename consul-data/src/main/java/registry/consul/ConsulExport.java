@@ -32,14 +32,17 @@ import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
 
-/** Makes archives of this program into what a Consul 1.9.8 and those after it restore. */
+/** Converts the registry's snapshots to snapshots that Consul 1.9.8 and later can restore. */
 public final class ConsulExport {
-    /** Of the format of meta.json, not of what is in the state. */
+    /** The version of the format of meta.json. */
     private static final int VERSION = 1;
 
     private ConsulExport() {}
 
-    /** Writes what is in {@code archive} as Consul's {@code snapshot save} would. */
+    /**
+     * Converts {@code archive} and writes it to {@code target} in the format of {@code consul
+     * snapshot save}.
+     */
     public static void write(InputStream archive, Path target) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
         Path rows = Path.of(target + ".rows");
@@ -94,7 +97,10 @@ public final class ConsulExport {
         return HexFormat.of().formatHex(digest);
     }
 
-    /** A restore takes the servers it runs on: none are listed. */
+    /**
+     * Returns the content of meta.json. It lists no servers, because a restore keeps the target
+     * cluster's Raft configuration.
+     */
     private static JsonNode meta(ArchiveInfo info, long size) {
         var meta =
                 JsonNodeFactory.instance
@@ -108,7 +114,7 @@ public final class ConsulExport {
         return meta.put("ConfigurationIndex", 0).put("Size", size);
     }
 
-    /** Hands out the rows of an archive of this program as {@link ConsulState#decode} does. */
+    /** Decodes a registry snapshot into the same rows as {@link ConsulState#decode} produces. */
     public static void decode(InputStream archive, Consumer<JsonNode> lines) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
         lines.accept(ConsulState.line("SnapshotHeader", meta(saved.info(), 0)));
@@ -121,7 +127,7 @@ public final class ConsulExport {
     }
 
     static void writeState(State state, OutputStream stream) throws IOException {
-        // Consul's decoder is older than the tag for texts of up to 255 bytes.
+        // Consul's decoder predates MessagePack's str 8 format.
         MessagePacker out =
                 new MessagePack.PackerConfig().withStr8FormatSupport(false).newPacker(stream);
         pack(out, Map.of("LastIndex", state.index()));

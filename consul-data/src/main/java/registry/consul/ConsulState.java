@@ -29,35 +29,44 @@ import registry.server.state.State;
 import registry.server.state.StateCodec;
 
 /**
- * The state of a Consul, out of an archive of its {@code snapshot save} or out of the data
- * directory of a server that has stopped.
+ * The state of a Consul cluster, read from a snapshot archive or from the data directory of a
+ * stopped server.
  */
 public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     SnapshotMeta meta();
 
-    /** Of the rows, as they lie in their file or, uncompressed, in the archive. */
+    /** Returns the uncompressed size of the snapshot's rows. */
     long bytes();
 
     void rows(StateFile.Visitor visitor) throws IOException;
 
     /**
-     * Reads the commands behind the snapshot; an archive has none.
+     * Reads the commands that follow the snapshot. An archive has none.
      *
-     * @param commands takes them in their order, with their indexes in Consul's log
+     * @param commands receives each command with its log index, in order
      */
     default void log(IOBiConsumer<Long, byte[]> commands) throws IOException {}
 
-    /** Whether there is one: a gzipped tar, or a directory in which a Consul server has run. */
+    /**
+     * Returns whether the path is a Consul snapshot archive or a Consul server's data directory.
+     */
     static boolean isAt(Path path) throws IOException {
         return Files.isDirectory(path) ? ConsulDataDir.isOne(path) : ConsulArchive.isOne(path);
     }
 
-    /** Verifies what {@link #isAt is there}; the exception says what is wrong with it. */
+    /**
+     * Opens and verifies a path for which {@link #isAt} is true.
+     *
+     * @throws IOException if the data is corrupt or in an unsupported format
+     */
     static ConsulState open(Path path) throws IOException {
         return Files.isDirectory(path) ? ConsulDataDir.read(path) : ConsulArchive.verify(path);
     }
 
-    /** How much there is of each type, and of commands behind the snapshot. */
+    /**
+     * Returns the number and size of the rows of each type, and of the commands that follow the
+     * snapshot.
+     */
     default List<StateCodec.Size> sizes() throws IOException {
         var sizes = new TreeMap<String, StateCodec.Size>();
         rows((type, value, bytes) -> count(sizes, MessageType.title(type), bytes));
@@ -72,7 +81,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                 (a, b) -> new StateCodec.Size(name, a.rows() + 1, a.bytes() + b.bytes()));
     }
 
-    /** Hands out the header and each row as {@code {"Type":…,"Data":…}}. */
+    /** Passes the header and each row to {@code lines} as {@code {"Type":…,"Data":…}}. */
     default void decode(Consumer<JsonNode> lines) throws IOException {
         lines.accept(line("SnapshotHeader", meta().json()));
         rows((type, value, bytes) -> lines.accept(line(MessageType.title(type), value)));
@@ -89,10 +98,11 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Makes a state of all that has a place here.
+     * Converts the data to the registry's state. Unsupported data is skipped and counted in the
+     * report.
      *
-     * @param datacenter of nodes that don't say theirs
-     * @throws IOException also when it needs more memory than there is
+     * @param datacenter the datacenter of nodes that name none
+     * @throws IOException if the data is unreadable or too large for the heap
      */
     default Imported convert(String datacenter) throws IOException {
         refuseWithoutMemory(bytes(), Runtime.getRuntime().maxMemory());
@@ -129,12 +139,14 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                 new ImportReport(taken(state, agents.size()), left));
     }
 
-    /** What does not fit would end the process. */
+    /**
+     * Rejects a state that is too large, because running out of memory would terminate the process.
+     */
     static void refuseWithoutMemory(long bytes, long heap) throws IOException {
         if (bytes > heap / 2) {
             throw new IOException(
-                    ("the state has %d MiB, which is too much for a heap of %d MiB: start the servers and this agent"
-                                    + " with REGISTRY_HEAP=%dm")
+                    ("the state is %d MiB, which is too large for a heap of %d MiB: start "
+                                    + "the servers and this agent with REGISTRY_HEAP=%dm")
                             .formatted(bytes >> 20, heap >> 20, (3 * bytes) >> 20));
         }
     }
@@ -144,7 +156,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         int nodes = state.table(CatalogTable.NODES).rows().size();
         taken.put("keys", state.table(KvTable.PAIRS).rows().size());
         taken.put("nodes without an agent", nodes - agents);
-        taken.put("nodes whose agents are awaited", agents);
+        taken.put("nodes whose agents have not joined yet", agents);
         taken.put("prepared queries", state.table(QueryTable.QUERIES).rows().size());
         taken.put("services", state.table(CatalogTable.INSTANCES).rows().size());
         taken.put("sessions", state.table(SessionTable.SESSIONS).rows().size());

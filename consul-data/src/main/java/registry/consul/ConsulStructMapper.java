@@ -11,21 +11,23 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.server.session.SessionEndpoint;
 
-/** Makes structures of Consul, as rows and commands hold them, into the records here. */
+/** Converts the Go structs in Consul's rows and commands to the registry's records. */
 final class ConsulStructMapper {
     private ConsulStructMapper() {}
 
     /**
-     * @throws JsonProcessingException when the value is missing, or not of that type
+     * Converts a struct to a record.
+     *
+     * @throws JsonProcessingException if the value is missing or has another type
      */
     static <T> T record(JsonNode value, Class<T> type) throws JsonProcessingException {
         for (JsonNode definition : value.findValues("Definition")) {
-            // Of a check's definition only what is set counts.
+            // Keep only the fields of a check definition that are set.
             definition.properties().removeIf(member -> Json.isZero(member.getValue()));
         }
         T record = Json.mapper().treeToValue(value, type);
         if (record == null) {
-            throw MismatchedInputException.from(null, type, "it is missing");
+            throw MismatchedInputException.from(null, type, "missing value");
         }
         return record;
     }
@@ -45,7 +47,10 @@ final class ConsulStructMapper {
         return "".equals(pair.session()) ? pair.released(pair.modifyIndex()) : pair;
     }
 
-    /** A session with the checks it is bound to; Consul had them in another member before 1.7. */
+    /**
+     * Converts a session. Before Consul 1.7, its checks were in {@code Checks} instead of {@code
+     * NodeChecks}.
+     */
     static Session session(JsonNode row) throws JsonProcessingException {
         if (row.path("NodeChecks").isEmpty() && !row.path("Checks").isEmpty()) {
             ((ObjectNode) row).set("NodeChecks", row.path("Checks"));
@@ -53,7 +58,7 @@ final class ConsulStructMapper {
         return record(row, Session.class);
     }
 
-    /** How long the session lives without a renewal; 0 is unlimited. */
+    /** Returns how long the session lasts without a renewal, or 0 if it does not expire. */
     static long graceMillis(Session session) {
         try {
             return session.ttl().isEmpty()

@@ -4,16 +4,16 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * What an import has taken and what it has left out.
+ * A summary of an import from Consul.
  *
- * @param taken numbers by what they count, such as keys
- * @param left the same for what has no place here
+ * @param imported the number of imported objects, by kind
+ * @param skipped the number of skipped objects, by kind
  */
 public record ImportReport(Map<String, Integer> taken, Map<String, Integer> left) {
-    /** A line each; the second one only when something was left out. */
+    /** Returns one line for the imported objects and, if any were skipped, one line for those. */
     public String text() {
-        String text = "Taken from Consul: " + list(taken);
-        return left.isEmpty() ? text : text + "\nLeft out: " + list(left);
+        String text = "Imported from Consul: " + list(taken);
+        return left.isEmpty() ? text : text + "\nSkipped: " + list(left);
     }
 
     static void count(Map<String, Integer> numbers, String name) {

@@ -4,15 +4,15 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The types of rows in a snapshot and of commands in Consul's log. The ordinal is the number that
- * stands before each; the titles are those that its {@code snapshot inspect} prints.
+ * The types of the rows in Consul's snapshots and of the commands in its log. The ordinal is the
+ * type byte that precedes each. The titles are those that {@code consul snapshot inspect} prints.
  */
 enum MessageType {
     REGISTER("Register"),
     DEREGISTER("Deregister"),
     KVS("KVS"),
     SESSION("Session"),
-    ACL("ACL", "tokens of Consul before 1.4"),
+    ACL("ACL", "legacy tokens from before Consul 1.4"),
     TOMBSTONE("Tombstone"),
     COORDINATES("CoordinateBatchUpdate", ""),
     PREPARED_QUERY("PreparedQuery"),
@@ -21,15 +21,15 @@ enum MessageType {
     AREA("Area"),
     ACL_BOOTSTRAP("ACLBootstrap"),
     INTENTION("Intention", "intentions"),
-    CONNECT_CA("ConnectCA", "rows of the mesh's certificate authority"),
-    CONNECT_CA_PROVIDER("ConnectCAProviderState", "rows of the mesh's certificate authority"),
-    CONNECT_CA_CONFIG("ConnectCAConfig", "rows of the mesh's certificate authority"),
+    CONNECT_CA("ConnectCA", "service mesh CA entries"),
+    CONNECT_CA_PROVIDER("ConnectCAProviderState", "service mesh CA entries"),
+    CONNECT_CA_CONFIG("ConnectCAConfig", "service mesh CA entries"),
     INDEX("Index", ""),
     ACL_TOKEN("ACLToken"),
     ACL_TOKEN_DELETE("ACLTokenDelete"),
     ACL_POLICY("ACLPolicy"),
     ACL_POLICY_DELETE("ACLPolicyDelete"),
-    CONNECT_CA_LEAF("ConnectCALeaf", "rows of the mesh's certificate authority"),
+    CONNECT_CA_LEAF("ConnectCALeaf", "service mesh CA entries"),
     CONFIG_ENTRY("ConfigEntry", "configuration entries"),
     ACL_ROLE("ACLRole"),
     ACL_ROLE_DELETE("ACLRoleDelete"),
@@ -49,15 +49,17 @@ enum MessageType {
     }
 
     /**
-     * @param rows what they are called where they are left out; empty for a cluster's own business,
-     *     which nobody misses in another
+     * Creates a type.
+     *
+     * @param rows the name under which skipped rows are reported, or an empty string for internal
+     *     data that is skipped silently
      */
     MessageType(String title, String rows) {
         this.title = title;
         this.rows = rows;
     }
 
-    /** Null for a number of a later Consul. */
+    /** Returns the type with the given number, or null if a newer Consul version introduced it. */
     static @Nullable MessageType of(int number) {
         return number < values().length ? values()[number] : null;
     }
@@ -67,7 +69,7 @@ enum MessageType {
         return type == null ? "Unknown(" + number + ")" : type.title;
     }
 
-    /** Counts a row or a command that has no place here. */
+    /** Counts a row or command that is not imported. */
     static void leave(int number, Map<String, Integer> left) {
         MessageType type = of(number);
         String rows = type == null ? "rows of type " + title(number) : type.rows;

@@ -11,8 +11,9 @@ import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessageUnpacker;
 
 /**
- * Consul's MessagePack as JSON trees, whose members have the names of the HTTP API. It writes text
- * and bytes with the same tag: what is not UTF-8 is taken for bytes, and so is the value of a key.
+ * Decodes Consul's MessagePack into JSON trees with the field names of the HTTP API. Consul encodes
+ * strings and byte arrays with the same format. Data that is not valid UTF-8, and the value of a
+ * key, is decoded as bytes.
  */
 final class MsgpackDecoder {
     private static final int MAX_DEPTH = 64;
@@ -22,9 +23,10 @@ final class MsgpackDecoder {
     private MsgpackDecoder() {}
 
     /**
-     * The next value.
+     * Reads the next value.
      *
-     * @param entry whether it is a key-value entry; those in a member {@code DirEnt} are anyway
+     * @param isKvEntry whether the value is a key-value entry. The value of a {@code DirEnt} field
+     *     always is one.
      */
     static JsonNode read(MessageUnpacker in, boolean entry) throws IOException {
         return read(in, entry, 0);
@@ -83,7 +85,7 @@ final class MsgpackDecoder {
 
     private static int bounded(int length) throws IOException {
         if (length > MAX_BYTES) {
-            throw new IOException("a value has " + length + " bytes");
+            throw new IOException("a value is too large: " + length + " bytes");
         }
         return length;
     }

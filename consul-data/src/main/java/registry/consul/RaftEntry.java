@@ -11,20 +11,21 @@ import org.msgpack.core.MessagePackException;
 /**
  * An entry of Consul's Raft log.
  *
- * @param type 0 for a command; others are the engine's own business
- * @param chunk says which part of a command it holds; null when it holds a whole one
+ * @param type 0 for a command; the other types are internal to Raft
+ * @param chunk the position within a command that spans several entries, or null if the entry is a
+ *     whole command
  */
 record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk chunk) {
     static final int COMMAND = 0;
 
     /**
-     * A command larger than 512 KiB comes in several entries.
+     * The position of a chunk. Consul splits commands larger than 512 KiB into several entries.
      *
-     * @param command what its parts have in common
-     * @param part counted from 0
+     * @param command the ID that all chunks of the command share
+     * @param part the zero-based number of this chunk
      */
     record Chunk(long command, long part, long parts) {
-        /** Reads a protobuf message whose first three members are numbers. */
+        /** Parses a protobuf message whose first three fields are integers. */
         static Chunk of(byte[] extensions) throws IOException {
             var in = CodedInputStream.newInstance(extensions);
             var members = new long[4];
@@ -45,7 +46,7 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
         try {
             entry = MsgpackDecoder.read(MessagePack.newDefaultUnpacker(value), false);
         } catch (MessagePackException e) {
-            throw new IOException("an entry of Consul's log is no MessagePack", e);
+            throw new IOException("an entry of Consul's Raft log is not valid MessagePack", e);
         }
         byte[] extensions = bytes(entry.path("Extensions"));
         return new RaftEntry(

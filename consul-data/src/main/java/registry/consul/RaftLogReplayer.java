@@ -29,13 +29,14 @@ import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.txn.TxnOp;
 
-/** Applies commands of Consul's log to a state, as they were applied there. */
+/** Applies the commands of Consul's Raft log to an imported state. */
 final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
-    /** Set in types that an older Consul may skip. */
+    /** The flag in a type byte that allows older Consul versions to ignore the command. */
     private static final int MAY_BE_SKIPPED = 0x80;
 
     /**
-     * Between any two commands: a lock that was taken was free, whatever its lock-delay says here.
+     * The simulated time between two commands. It exceeds the maximum lock-delay, so that a lock
+     * that Consul granted is also granted in the replay.
      */
     private static final long STEP_MILLIS = 61_000;
 
@@ -60,10 +61,13 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             }
         } catch (JsonProcessingException e) {
             ImportReport.count(
-                    left, "commands of type " + MessageType.title(type) + " that can't be read");
+                    left,
+                    "commands of type " + MessageType.title(type) + " that could not be parsed");
         } catch (MessagePackException | IllegalArgumentException | ClassCastException e) {
-            // No MessagePack, a verb that there is not, or a value in the place of a map.
-            throw new IOException("command " + index + " of Consul's log can't be read: " + e, e);
+            // The command is not MessagePack, has an unknown verb, or has a scalar in place of a
+            // map.
+            throw new IOException(
+                    "failed to parse command " + index + " of Consul's Raft log: " + e, e);
         }
     }
 
@@ -79,7 +83,10 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         }
     }
 
-    /** The state after all commands; whoever has a time limit gets all of it. */
+    /**
+     * Returns the final state. Session TTLs restart, and token expiry is scheduled from the current
+     * time.
+     */
     State state() {
         apply(state.index() + 1, new SessionOp.ResetTtls(0));
         apply(state.index() + 1, AclImporter.restartExpiry(Instant.now()));
@@ -96,7 +103,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             case SESSION -> session(request);
             case PREPARED_QUERY -> query(request);
             case TXN -> txn(request);
-            // A tombstone that is forgotten is missed by nobody here.
+            // Tombstone garbage collection does not need to be replayed.
             case TOMBSTONE -> null;
             case ACL_BOOTSTRAP,
                     ACL_TOKEN,
@@ -144,7 +151,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private static Op<?> txn(JsonNode request) throws IOException {
         List<Txn.Op> steps = new ArrayList<>();
         for (JsonNode each : request.path("Ops")) {
-            // Members that a step doesn't have are null, or have no verb.
+            // The unused fields of an operation are null or have no verb.
             each.properties().removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
             JsonNode kv = ((ObjectNode) each).remove("KV");
             steps.add(

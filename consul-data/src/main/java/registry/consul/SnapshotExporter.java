@@ -43,8 +43,8 @@ import registry.server.session.SessionTable;
 import registry.server.state.State;
 
 /**
- * The rows of a state as a snapshot of Consul 1.9.8 has them: maps, lists, texts, bytes, numbers
- * and booleans, with all members, the unset ones too.
+ * Converts the state to the rows of a Consul 1.9.8 snapshot. Rows consist of maps, lists, strings,
+ * bytes, numbers and booleans, and include unset fields.
  */
 record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     private static final String CONSUL = "consul";
@@ -58,7 +58,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
                     """
                             .getBytes(StandardCharsets.US_ASCII));
 
-    /** Members of a check's definition that Consul 1.9 does not know. */
+    /** The fields of a check definition that Consul 1.9 does not have. */
     private static final Set<String> AFTER_1_9 =
             Set.of(
                     "DisableRedirects",
@@ -116,7 +116,10 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         return row;
     }
 
-    /** A token or role, without templated policies, which Consul 1.9.8 does not know. */
+    /**
+     * Converts a token or role. Templated policies are omitted, because Consul 1.9.8 does not
+     * support them.
+     */
     private SortedMap<String, @Nullable Object> granted(
             Record object, AclGrants grants, String hash) {
         SortedMap<String, @Nullable Object> row = members(object);
@@ -142,7 +145,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
                 .convertValue(AclObjects.toResponseJson(state, object).get(member), Object.class);
     }
 
-    /** First the node alone, then with each of its services and checks. */
+    /** Writes one registration for the node, and one for each of its services and checks. */
     private void node(Node node) throws IOException {
         sink.accept(MessageType.REGISTER, registration(node, null, null));
         List<HealthCheck> checks = CatalogTable.checksOn(state, node.node());
@@ -178,7 +181,10 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     /**
-     * @param byAgent whether an agent has registered it: those always send a map of addresses
+     * Converts a service.
+     *
+     * @param byAgent whether an agent registered the service. Agents always send a map of tagged
+     *     addresses.
      */
     private static Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = members(service);
@@ -193,7 +199,9 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         return row;
     }
 
-    /** All members that Consul's structure has, those that are set as they were registered. */
+    /**
+     * Returns all fields of Consul's proxy struct, with the registered values where they are set.
+     */
     private static Object proxy(NodeService service) {
         ObjectNode proxy = PROXY.deepCopy();
         service.proxy().properties().stream()
@@ -237,8 +245,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     /**
-     * A record as Consul's structure with the same members: durations are nanoseconds, texts are
-     * never null, and what Consul leaves out when it is empty is left out.
+     * Converts a record to the fields of the equivalent Go struct. Durations become nanoseconds,
+     * null strings become empty, and fields that Consul omits when empty are omitted.
      */
     private static SortedMap<String, @Nullable Object> members(Record record) {
         var row = new TreeMap<String, @Nullable Object>();
@@ -276,7 +284,10 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         };
     }
 
-    /** When each table last changed: not after the state itself. */
+    /**
+     * Writes the last-modified index of each table, for which the index of the whole state is an
+     * upper bound.
+     */
     private void indexes() throws IOException {
         Set<String> names = new TreeSet<>(List.of("checks", "coordinates", "kvs", "nodes"));
         names.addAll(List.of("prepared-queries", "services", "sessions", "tombstones"));
@@ -291,7 +302,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         }
     }
 
-    /** Members by name: names and values by turns. */
+    /** Builds a row from alternating field names and values. */
     private static SortedMap<String, @Nullable Object> row(@Nullable Object... members) {
         var row = new TreeMap<String, @Nullable Object>();
         for (int i = 0; i < members.length; i += 2) {

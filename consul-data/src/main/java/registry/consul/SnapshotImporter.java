@@ -27,7 +27,7 @@ import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
-/** Makes the rows of a snapshot of Consul into a state. */
+/** Builds a state from the rows of a Consul snapshot. */
 final class SnapshotImporter {
     private final String datacenter;
     private final Set<String> nodes = new HashSet<>();
@@ -40,8 +40,10 @@ final class SnapshotImporter {
     private final Map<String, Integer> left;
 
     /**
-     * @param datacenter that nodes are in which don't say so
-     * @param left counts what has no place here
+     * Creates an importer.
+     *
+     * @param datacenter the datacenter of nodes that name none
+     * @param skipped the map in which skipped rows are counted
      */
     SnapshotImporter(long index, String datacenter, Map<String, Integer> left) {
         this.datacenter = datacenter;
@@ -49,7 +51,7 @@ final class SnapshotImporter {
         this.left = left;
     }
 
-    /** Takes a row, or counts it among what is left out. */
+    /** Imports a row, or counts it as skipped. */
     void add(int type, JsonNode row) throws IOException {
         if (isForeign(row) || isForeign(row.path("Service")) || isForeign(row.path("Check"))) {
             ImportReport.count(left, "rows of other namespaces, partitions or peers");
@@ -75,7 +77,7 @@ final class SnapshotImporter {
             }
         } catch (JsonProcessingException e) {
             ImportReport.count(
-                    left, "rows of type " + MessageType.title(type) + " that can't be read");
+                    left, "rows of type " + MessageType.title(type) + " that could not be parsed");
         }
     }
 
@@ -108,7 +110,7 @@ final class SnapshotImporter {
         Session session = ConsulStructMapper.session(row);
         if (nodes.contains(Keys.fold(session.node()))) {
             sessions.add(session.id());
-            // Its time begins anew.
+            // The session's TTL restarts.
             long grace = ConsulStructMapper.graceMillis(session);
             state.put(SessionTable.SESSIONS, new SessionRow(session, grace, grace));
         } else {
@@ -116,7 +118,7 @@ final class SnapshotImporter {
         }
     }
 
-    /** Puts the tokens, policies and roles into a state. */
+    /** Returns an operation that adds the tokens, policies and roles to a state. */
     Op<?> tokens() {
         return AclImporter.all(tokens);
     }
@@ -140,7 +142,7 @@ final class SnapshotImporter {
         for (KvPair pair : pairs) {
             boolean held = pair.session() == null || sessions.contains(pair.session());
             if (!held) {
-                ImportReport.count(left, "locks of sessions that were left out");
+                ImportReport.count(left, "locks of skipped sessions");
             }
             state.put(KvTable.PAIRS, held ? pair : pair.released(pair.modifyIndex()));
         }

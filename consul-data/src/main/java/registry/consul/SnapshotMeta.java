@@ -9,14 +9,14 @@ import java.util.List;
 import registry.api.json.Json;
 
 /**
- * What a snapshot of Consul says of itself in its {@code meta.json}.
+ * The content of a Consul snapshot's {@code meta.json}.
  *
- * @param servers addresses of the servers of its cluster
- * @param json all of it
+ * @param servers the addresses of the cluster's servers
+ * @param json the complete document
  */
 public record SnapshotMeta(
         int version, String id, long index, long term, List<String> servers, JsonNode json) {
-    /** Of no snapshot at all. */
+    /** The metadata of a data directory without a snapshot. */
     static final SnapshotMeta NONE =
             new SnapshotMeta(1, "", 0, 0, List.of(), JsonNodeFactory.instance.objectNode());
 
@@ -25,7 +25,7 @@ public record SnapshotMeta(
         try {
             json = Json.tree(content);
         } catch (UncheckedIOException e) {
-            throw new IOException("its meta.json is no JSON", e);
+            throw new IOException("the snapshot's meta.json is not valid JSON", e);
         }
         List<String> servers = new ArrayList<>();
         json.path("Configuration")

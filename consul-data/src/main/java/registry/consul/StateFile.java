@@ -9,7 +9,7 @@ import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
 import org.msgpack.core.MessageUnpacker;
 
-/** {@code state.bin}: a header, then each row behind the number of its type. */
+/** Reads {@code state.bin}, which has a header followed by rows. A type byte precedes each row. */
 final class StateFile {
     @FunctionalInterface
     interface Visitor {
@@ -18,7 +18,11 @@ final class StateFile {
 
     private StateFile() {}
 
-    /** Reads to the end of {@code stream}; the exception says where it can't be read. */
+    /**
+     * Reads all rows of {@code stream}.
+     *
+     * @throws IOException with the byte offset of the first invalid row
+     */
     static void read(InputStream stream, Visitor visitor) throws IOException {
         MessageUnpacker in = MessagePack.newDefaultUnpacker(stream);
         long from = 0;
@@ -26,8 +30,7 @@ final class StateFile {
             JsonNode header = MsgpackDecoder.read(in, false);
             if (!header.has("LastIndex")) {
                 throw new IOException(
-                        "this is no snapshot of Consul, though it looks like one: its state does not begin with an"
-                                + " index");
+                        "not a Consul snapshot: state.bin does not start with an index");
             }
             while (in.hasNext()) {
                 from = in.getTotalReadBytes();
@@ -39,9 +42,9 @@ final class StateFile {
                 visitor.row(type, value, in.getTotalReadBytes() - from);
             }
         } catch (MessageInsufficientBufferException e) {
-            throw new EOFException("it ends in the row at byte " + from);
+            throw new EOFException("state.bin is truncated in the row at byte " + from);
         } catch (MessagePackException e) {
-            throw new IOException("the row at byte " + from + " is no MessagePack", e);
+            throw new IOException("the row at byte " + from + " is not valid MessagePack", e);
         }
     }
 }

@@ -1,17 +1,16 @@
 /**
- * Data of HashiCorp's Consul: reads its snapshots and data directories, and writes snapshots that
- * it restores.
+ * Reads Consul's snapshots and data directories, and writes snapshots that Consul can restore.
  *
- * <p>A snapshot is a gzip of a tar with {@code meta.json}, {@code state.bin} and {@code
- * SHA256SUMS}. {@code state.bin} begins with a MessagePack map {@code {"LastIndex":N}}; then each
- * row is the number of its type and a MessagePack value, whose members have the names of Go's
- * structures. Text and bytes have the same tag, the one of old MessagePack without {@code str 8};
- * durations are nanoseconds.
+ * <p>A snapshot is a gzipped tar file of {@code meta.json}, {@code state.bin} and {@code
+ * SHA256SUMS}. {@code state.bin} starts with the MessagePack map {@code {"LastIndex":N}}. Each row
+ * then consists of a type byte and a MessagePack value with the field names of Consul's Go structs.
+ * Strings and byte arrays both use the old raw format, without {@code str 8}. Durations are
+ * nanoseconds.
  *
- * <p>In a server's data directory {@code raft/snapshots/TERM-INDEX-TIME/} holds {@code meta.json}
- * (with a CRC-64 of the state) and {@code state.bin}. {@code raft/raft.db} is a BoltDB file whose
- * bucket {@code logs} holds the log's entries by index; a command begins with the number of its
- * type, as rows do. The log does not say how far it was committed.
+ * <p>In a server's data directory, {@code raft/snapshots/TERM-INDEX-TIME/} contains {@code
+ * state.bin} and a {@code meta.json} with its CRC-64. {@code raft/raft.db} is a BoltDB file whose
+ * {@code logs} bucket contains the log entries by index. Each command starts with a type byte. The
+ * log does not record the commit index.
  */
 @NullMarked
 package registry.consul;

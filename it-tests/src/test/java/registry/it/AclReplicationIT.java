@@ -95,7 +95,8 @@ final class AclReplicationIT {
             assertThat(send(here, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
             Response refused = send(here, ROOT, "PUT", "/v1/acl/policy", policy);
             assertThat(refused.status()).isEqualTo(500);
-            assertThat(refused.text()).contains("are changed in datacenter dc1");
+            assertThat(refused.text())
+                    .contains("failed to forward ACL write to primary datacenter dc1");
 
             // It comes back without its data.
             Files.move(dataDir, folder.resolve("lost"));

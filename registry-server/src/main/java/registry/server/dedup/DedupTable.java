@@ -14,17 +14,34 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The outcomes of writes that clients may retry. The first attempt that reaches the log decides the
- * outcome, and every later attempt gets that outcome without being applied.
+ * The deduplication table, which makes retried writes idempotent. A client that loses a response,
+ * for example in a leader election, cannot know whether its write was applied. It can retry safely
+ * because of these steps:
+ *
+ * <ol>
+ *   <li>The client gives each write a {@link RequestId}: its client ID, a sequence number, and the
+ *       lowest number that it still waits for. Every retry has the same client ID and number.
+ *   <li>The leader wraps each command of the write in a {@link DedupOp} and appends it to the Raft
+ *       log.
+ *   <li>When the state machine applies the first attempt, it stores the result or the rejection in
+ *       this table, atomically with the command's changes. The table is replicated, so it survives
+ *       a leader change.
+ *   <li>A later attempt finds the stored result and returns it without being applied.
+ *   <li>Each write acknowledges all numbers below the client's lowest pending one. Their results
+ *       are removed, and a delayed attempt with such a number is rejected.
+ *   <li>If an endpoint rejects a retry before it reaches the log, {@link RetryFence} ensures that
+ *       an earlier attempt has not been applied and never will be.
+ * </ol>
  *
  * <p>The table is bounded:
  *
  * <ul>
- *   <li>A client waits for at most {@link RequestId#WINDOW} writes. Older results are removed.
+ *   <li>A client waits for at most {@link RequestId#WINDOW} writes.
  *   <li>Beyond {@link #MAX_CLIENT_BYTES} for one client, new results keep only their outcome.
  *   <li>Beyond {@link #MAX_LARGE_CLIENTS_BYTES}, older results keep only their outcome. If that is
  *       not enough, writes that need more space fail with {@code OVERLOADED}.
- *   <li>Clients are removed after a day without a write, or sooner if the table is full.
+ *   <li>When a new client is added, clients without a write for a day are removed. If the table is
+ *       still full, the least recently active client is evicted.
  * </ul>
  */
 @Deterministic
@@ -37,18 +54,24 @@ public final class DedupTable {
     static final int MAX_CLIENT_BYTES = 512 << 10;
 
     /**
-     * A write that leaves its client below this size does not check the size of the table, which
-     * keeps ordinary writes cheap.
+     * The client size up to which a write skips the check of the table's total size, which keeps
+     * ordinary writes cheap.
      */
     static final int SMALL_CLIENT_BYTES = 4 << 10;
 
     /** The maximum size of all clients above {@link #SMALL_CLIENT_BYTES} together. */
     static final int MAX_LARGE_CLIENTS_BYTES = 8 << 20;
 
-    /** Far longer than any write is in flight, even in a frozen process. */
+    /**
+     * How long an inactive client is kept. Far longer than any write is in flight, even in a frozen
+     * process.
+     */
     private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
 
-    /** Longer than a client retries a write. */
+    /**
+     * The inactivity after which a large client may be evicted. Longer than a client retries a
+     * write.
+     */
     private static final long IDLE_MILLIS = 10 * 60 * 1000L;
 
     private static final Comparator<CachedResults> LEAST_RECENT_FIRST =
@@ -56,14 +79,18 @@ public final class DedupTable {
 
     private DedupTable() {}
 
-    /** Returns the command's result. A rejection is returned, not thrown, because it is stored. */
+    /**
+     * Applies a command, or replays its stored result. A new rejection is returned instead of
+     * thrown, because throwing would roll back its stored outcome.
+     */
     static <R> Object apply(Tx tx, DedupOp<R> once) {
         RequestId id = once.id();
         if (id.oldest() < 0
                 || id.number() < id.oldest()
                 || id.number() - id.oldest() >= RequestId.WINDOW) {
             throw ApiException.rejected(
-                    "this client waits for more than %d writes", RequestId.WINDOW);
+                    "invalid request ID: a client may have at most %d pending writes",
+                    RequestId.WINDOW);
         }
         CachedResults known = tx.get(CLIENTS, id.client());
         CachedResults client =
@@ -71,7 +98,8 @@ public final class DedupTable {
                         ? new CachedResults(id.client(), id.oldest(), tx.time(), 0, List.of())
                         : known;
         if (id.number() < client.oldest()) {
-            throw ApiException.rejected("this write was answered before, it came too late");
+            throw ApiException.rejected(
+                    "stale write rejected: the client has already completed this request");
         }
         for (CachedResults.Done done : client.done()) {
             if (done.number() == id.number() && done.part() == once.part()) {

@@ -6,8 +6,8 @@ import registry.server.state.Op;
 import registry.server.state.Tx;
 
 /**
- * Records in the log that a retried write was rejected before it reached the log. An earlier
- * attempt that arrives later then gets the same rejection instead of being applied.
+ * A command that records that an endpoint rejected a retried write before it reached the Raft log.
+ * An earlier attempt that arrives later then gets the same rejection instead of being applied.
  */
 public record RejectOp(ApiException.Kind kind, String text) implements Op<Boolean> {
     private static final int MAX_TEXT_CHARS = 1_024;

@@ -9,14 +9,14 @@ import registry.server.state.Op;
 import registry.server.state.State;
 
 /**
- * Makes the rejection of a retried write final.
+ * A fence that makes the rejection of a retried write final.
  *
  * <p>An endpoint can reject a write without using the log, for example because of a missing
  * permission. If that write is a retry, an earlier attempt may have been applied already, or may
  * still be on its way to the log. The fence reports the earlier attempt's outcome in the first
  * case, and records the rejection in the log in the second.
  *
- * @param state returns the current state
+ * @param state supplies the current state
  * @param log proposes a command as part of the current write; throws if it is rejected
  */
 public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {

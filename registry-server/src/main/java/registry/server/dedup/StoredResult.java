@@ -83,7 +83,7 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
             case APPLIED ->
                     new ApiException(
                             ApiException.Kind.RESULT_LOST,
-                            "the write was applied, but its answer is lost");
+                            "the write was applied, but its response was lost");
             case ROLLED_BACK -> ApiException.rejected("the transaction was rolled back");
             case REJECTED ->
                     new ApiException(

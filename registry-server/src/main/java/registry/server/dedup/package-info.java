@@ -1,4 +1,7 @@
-/** A write that is sent again because its answer was lost is applied once. */
+/**
+ * The deduplication of retried writes, so that each is applied at most once. {@link
+ * registry.server.dedup.DedupTable} describes the protocol.
+ */
 @NullMarked
 package registry.server.dedup;
 

@@ -12,9 +12,13 @@ import registry.server.session.SessionTable;
 import registry.server.state.Tx;
 
 /**
- * What a command brings about beyond its own rows, in the same step: with a node or a check go the
- * sessions bound to it, with a node also its agent's token, with a session its locks and the
- * prepared queries bound to it.
+ * The side effects that are applied atomically with a command:
+ *
+ * <ul>
+ *   <li>A check that becomes critical or is removed invalidates the sessions bound to it.
+ *   <li>A removed node invalidates its sessions and loses its token binding.
+ *   <li>An invalidated session releases its locks and deletes its prepared queries.
+ * </ul>
  */
 final class CascadingDeletes {
     private CascadingDeletes() {}
@@ -40,7 +44,7 @@ final class CascadingDeletes {
                 AclTables.unbindNode(tx, node);
             }
         }
-        // The sessions that have ended are complete only now.
+        // Read the deletions again, because the loops above may have invalidated sessions.
         for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
             if (deletion.row() instanceof SessionRow ended) {
                 new KvChanges(tx).releaseLocks(ended.session());

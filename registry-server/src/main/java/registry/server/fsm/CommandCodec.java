@@ -14,7 +14,7 @@ import registry.server.feature.CommandType;
 import registry.server.state.Op;
 
 /**
- * Encodes and decodes the commands in the Raft log.
+ * The binary encoding of the commands in the Raft log.
  *
  * <p>A command consists of the format version (1 byte), the command code (1), the cluster time in
  * milliseconds (8), the leader's wall clock in milliseconds (8), and the op as JSON. A {@link
@@ -84,10 +84,10 @@ final class CommandCodec {
     /** Returns why this build cannot read a command's header, or an empty string if it can. */
     static String unreadable(byte[] command) {
         if (command.length < HEADER_BYTES) {
-            return "it has " + command.length + " bytes";
+            return "truncated after " + command.length + " bytes";
         }
         if (command[0] != VERSION) {
-            return "it has version " + command[0] + ", this program reads " + VERSION;
+            return "unsupported format version " + command[0] + ", expected " + VERSION;
         }
         int code = command[1];
         if (code == DEDUP_CODE) {
@@ -95,11 +95,11 @@ final class CommandCodec {
                     command.length == HEADER_BYTES ? 0 : Byte.toUnsignedInt(command[HEADER_BYTES]);
             int codePosition = HEADER_BYTES + ENVELOPE_BYTES - 1 + clientBytes;
             if (command.length <= codePosition) {
-                return "it has " + command.length + " bytes";
+                return "truncated after " + command.length + " bytes";
             }
             code = command[codePosition];
         }
-        return BY_CODE.containsKey(code) ? "" : "it has the unknown type " + code;
+        return BY_CODE.containsKey(code) ? "" : "unknown command type " + code;
     }
 
     static long time(byte[] command) {

@@ -159,13 +159,14 @@ public final class Fsm implements StateMachine {
         } catch (RuntimeException e) {
             tx.undo();
             // This is a bug, but it occurs on every server, so all states remain equal.
-            log.error("command failed: index={}", tx.index(), e);
+            log.error("failed to apply command: index={}", tx.index(), e);
             return new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);
         }
     }
 
     /**
-     * Stops the server, because skipping the command would make its state differ from the others.
+     * Stops the server, because skipping the command would make its state diverge from the other
+     * servers.
      */
     private IllegalStateException haltAtUnreadable(long index, String reason) {
         return halt("command " + index + " cannot be read: " + reason);
@@ -201,7 +202,7 @@ public final class Fsm implements StateMachine {
      */
     private void requireRoom() {
         if (heap.checkExceeds(heap.max() / 16 * 15)) {
-            throw new OutOfMemoryError("the data needs more than the heap");
+            throw new OutOfMemoryError("the replicated state does not fit in the heap");
         }
     }
 
@@ -244,7 +245,10 @@ public final class Fsm implements StateMachine {
         roleChanged.run();
     }
 
-    /** Returns the op that starts the pending lock-delays, if this server leads and has any. */
+    /**
+     * Returns the command that starts the pending lock-delays, or empty if there are none or this
+     * server is not the leader.
+     */
     Optional<Op<?>> startLockDelays() {
         Applied applied = lastApplied;
         return applied != null && KvTable.hasPendingDelays(store.current())

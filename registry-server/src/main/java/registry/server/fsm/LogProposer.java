@@ -14,7 +14,8 @@ import registry.server.state.StateStore;
 import registry.server.upgrade.FeatureLevelGate;
 
 /**
- * Appends commands to the Raft log without any admission check, and waits for their results.
+ * A proposer that appends commands to the Raft log without any admission check, and waits for their
+ * results.
  *
  * @param fsm provides the cluster time of the commands
  * @param wallMillis the wall clock, which commands record only for display

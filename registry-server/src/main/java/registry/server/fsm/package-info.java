@@ -1,4 +1,4 @@
-/** From the bytes of a command to the next state. */
+/** The Raft state machine and the encoding of its commands. */
 @NullMarked
 package registry.server.fsm;
 

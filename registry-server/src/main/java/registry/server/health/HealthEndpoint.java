@@ -27,7 +27,7 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
-/** The questions about checks and healthy instances. Source: Consul 1.9.8 */
+/** The {@code /v1/health} endpoints. Source: Consul 1.9.8 */
 public final class HealthEndpoint {
 
     public static final ServerRoute<HealthEndpoint> NODE =
@@ -95,14 +95,14 @@ public final class HealthEndpoint {
                 .with(RouteFlag.NAMESPACED, RouteFlag.DISCOVERY);
     }
 
-    /** {@code /v1/health/node/NAME}. */
+    /** Serves {@code /v1/health/node/NAME}: the checks of a node and of its instances. */
     public ReadPlan node(ServerRequest request) {
         String name = request.name("node name");
         return checks(
                 request, IndexKeys.nodeChecks(name), state -> CatalogTable.checksOn(state, name));
     }
 
-    /** {@code /v1/health/checks/SERVICE}: the checks bound to its instances. */
+    /** Serves {@code /v1/health/checks/SERVICE}: the checks bound to the service's instances. */
     public ReadPlan serviceChecks(ServerRequest request) {
         String name = request.name("service name");
         return checks(
@@ -112,8 +112,8 @@ public final class HealthEndpoint {
     }
 
     /**
-     * {@code /v1/health/state/STATE}: all checks in that state, or {@code any}. An unknown state
-     * has no checks.
+     * Serves {@code /v1/health/state/STATE}: the checks in that state, or all checks for {@code
+     * any}. An unknown state matches no check.
      */
     public ReadPlan state(ServerRequest request) {
         String word = request.name("check state");
@@ -146,14 +146,17 @@ public final class HealthEndpoint {
     }
 
     /**
-     * {@code /v1/health/service/NAME}: instances with node and checks, sorted by node then ID; with
-     * {@code passing} only those whose checks all pass.
+     * Serves {@code /v1/health/service/NAME}: the instances with their node and checks, sorted by
+     * node and then by ID. With {@code passing}, only instances whose checks all pass are returned.
      */
     public ReadPlan service(ServerRequest request) {
         return instances(request, request.name("service name"));
     }
 
-    /** The instances of a service that are in a mesh: none. */
+    /**
+     * Serves the Connect and ingress endpoints, which are always empty because there is no service
+     * mesh.
+     */
     ReadPlan inMesh(ServerRequest request) {
         request.name("service name");
         return instances(request, CatalogEndpoint.NO_SERVICE);
@@ -206,8 +209,8 @@ public final class HealthEndpoint {
     }
 
     /**
-     * {@code /v1/health/history}: the last changes, newest first. Without {@code limit} there are
-     * at most 100.
+     * Serves {@code /v1/health/history}: the most recent changes, newest first. {@code limit}
+     * defaults to 100.
      */
     public ReadPlan history(ServerRequest request) {
         int limit = limit(request.first("limit"));
@@ -269,7 +272,7 @@ public final class HealthEndpoint {
                 return limit;
             }
         } catch (NumberFormatException notANumber) {
-            // The same answer as for a negative one.
+            // Fall through to the error below.
         }
         throw ApiException.badRequest("Invalid limit \"" + given + "\": expected a number above 0");
     }

@@ -38,8 +38,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * What user interfaces ask: nodes with all that is on them, and services in one line each. Source:
- * Consul 1.9.8
+ * The {@code /v1/internal/ui} endpoints: nodes with their services and checks, and service
+ * summaries. Source: Consul 1.9.8
  */
 public final class UiEndpoint {
 
@@ -47,7 +47,7 @@ public final class UiEndpoint {
             ServerRoute.query("/v1/internal/ui/nodes", UiEndpoint::nodes, "filter")
                     .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES);
 
-    /** Returns the {@link Counts} for a server's metrics. */
+    /** The internal route that returns the {@link Counts} for a server's metrics. */
     public static final ServerRoute<UiEndpoint> COUNTS =
             ServerRoute.unfilteredQuery(
                     "Internal.Counts",
@@ -65,7 +65,7 @@ public final class UiEndpoint {
                     ServerRoute.query("/v1/internal/ui/indexes", UiEndpoint::indexes)
                             .with(RouteFlag.NAMESPACED));
 
-    /** A node without its datacenter and indexes, with all that is on it. */
+    /** A node with its services and checks, but without its datacenter and indexes. */
     private record NodeInfo(
             String id,
             String node,
@@ -80,13 +80,13 @@ public final class UiEndpoint {
     private static final List<String> ALL =
             List.of(IndexKeys.NODES, IndexKeys.SERVICES, IndexKeys.CHECKS);
 
-    /** What makes the catalogue's index. */
+    /** The index keys whose maximum is reported as the catalog's index. */
     private static final List<String> PARTS =
             List.of(IndexKeys.NODES, IndexKeys.SERVICES, IndexKeys.CHECKS, IndexKeys.HISTORY);
 
     public record Counts(int nodes, int services, int serviceInstances, int kvEntries) {}
 
-    /** How much is stored. */
+    /** Counts the nodes, services, instances and KV entries. */
     public static Counts count(State state) {
         var instances = state.table(CatalogTable.INSTANCES);
         return new Counts(
@@ -96,7 +96,7 @@ public final class UiEndpoint {
                 state.table(KvTable.PAIRS).rows().size());
     }
 
-    /** {@code /v1/internal/ui/nodes}: by name. */
+    /** Serves {@code /v1/internal/ui/nodes}, sorted by name. */
     ReadPlan nodes(ServerRequest request) {
         Predicate<NodeInfo> filter = Filter.of(request.first("filter"), NodeInfo.class);
         return query((state, _) ->
@@ -106,7 +106,7 @@ public final class UiEndpoint {
                         .toList());
     }
 
-    /** {@code /v1/internal/ui/node/NAME}. */
+    /** Serves {@code /v1/internal/ui/node/NAME}. */
     ReadPlan node(ServerRequest request) {
         String name = request.name("node name");
         return query((state, _) -> {
@@ -128,7 +128,7 @@ public final class UiEndpoint {
                 CatalogTable.checksOn(state, node.node()));
     }
 
-    /** A service in one line; what belongs to a mesh is always empty. */
+    /** The summary of a service. The service mesh fields are always empty. */
     private record Summary(
             @JsonInclude(JsonInclude.Include.NON_EMPTY) String kind,
             String name,
@@ -144,7 +144,7 @@ public final class UiEndpoint {
             boolean connectedWithProxy,
             boolean connectedWithGateway) {}
 
-    /** {@code /v1/internal/ui/services}: by name. */
+    /** Serves {@code /v1/internal/ui/services}, sorted by name. */
     ReadPlan services(ServerRequest request) {
         Predicate<ServiceEntry> filter = Filter.of(request.first("filter"), ServiceEntry.class);
         return query((state, _) ->
@@ -177,7 +177,7 @@ public final class UiEndpoint {
                 sources.add(source);
             }
             for (HealthCheck check : entry.checks()) {
-                // A check of the node counts once for all instances on it.
+                // A node check is counted once, however many instances are on the node.
                 if (entries.size() == 1
                         || counted.add(Keys.join(Keys.fold(check.node()), check.checkId()))) {
                     states.merge(check.status(), 1, Integer::sum);
@@ -202,7 +202,10 @@ public final class UiEndpoint {
                 false);
     }
 
-    /** The indexes of the parts of the state, for a page that shows several of them. */
+    /**
+     * The indexes of the catalog, the KV store and the sessions, which let the web UI watch all
+     * three with one blocking query.
+     */
     private record Indexes(long catalog, long keys, long sessions) {
         static Indexes of(State state) {
             return new Indexes(
@@ -216,7 +219,7 @@ public final class UiEndpoint {
         }
     }
 
-    /** {@code /v1/internal/ui/indexes}. */
+    /** Serves {@code /v1/internal/ui/indexes}. */
     ReadPlan indexes(ServerRequest request) {
         var watches = new ArrayList<>(PARTS);
         watches.add(KvTable.watchTree(""));

@@ -1,4 +1,4 @@
-/** Instances joined with their checks. */
+/** Health queries, which join service instances with their checks. */
 @NullMarked
 package registry.server.health;
 

@@ -13,7 +13,7 @@ import registry.server.session.SessionTable;
 import registry.server.state.Deterministic;
 import registry.server.state.Tx;
 
-/** How one command changes pairs, locks and tombstones, and their indexes. */
+/** The changes that one command makes to KV pairs, locks and tombstones, and to their indexes. */
 @Deterministic
 public record KvChanges(Tx tx) {
     private static final long MAX_DELAY_MILLIS = 60_000;
@@ -41,8 +41,8 @@ public record KvChanges(Tx tx) {
     }
 
     /**
-     * A plain write keeps the lock: its holder and its count, which never decreases while the key
-     * exists.
+     * Writes a value and keeps the lock holder and the lock index, which never decreases while the
+     * key exists.
      */
     private boolean set(KvWrite write, @Nullable KvPair before) {
         return before == null
@@ -100,7 +100,7 @@ public record KvChanges(Tx tx) {
         return true;
     }
 
-    /** One tombstone stands for the tree. */
+    /** Deletes all keys with the prefix, and leaves a single tombstone for the whole tree. */
     private boolean deleteTree(String prefix) {
         Collection<KvPair> pairs = KvTable.list(tx, prefix);
         pairs.forEach(this::remove);
@@ -120,7 +120,10 @@ public record KvChanges(Tx tx) {
         tx.bumpIndex(KvTable.TOMBSTONES.name());
     }
 
-    /** The session has ended: what it held is free once its lock-delay is over. */
+    /**
+     * Releases or deletes the keys that an invalidated session held, according to its behavior.
+     * They can be acquired again after the session's lock-delay, which is limited to 60 seconds.
+     */
     public void releaseLocks(Session session) {
         long delay =
                 Math.clamp(Math.ceilDiv(session.lockDelay(), NANOS_PER_MILLI), 0, MAX_DELAY_MILLIS);
@@ -139,7 +142,7 @@ public record KvChanges(Tx tx) {
         }
     }
 
-    /** See {@link KvOp.StartLockDelays}. */
+    /** Implements {@link KvOp.StartLockDelays}. */
     int startLockDelays(long index, long time) {
         List<LockDelay> visible =
                 KvTable.pendingDelays(tx).stream()

@@ -27,9 +27,9 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * {@code /v1/kv}: keys and values. Source: Consul 1.9.8
+ * The {@code /v1/kv} endpoints. Source: Consul 1.9.8
  *
- * @param listsKeys whether many keys need key:list on their prefix
+ * @param keyListPolicy whether prefix queries require {@code key:list} on the prefix
  */
 public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     private static final String PATH = "/v1/kv/";
@@ -67,7 +67,8 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         }
 
         /**
-         * Depends only on the rules, so that the header does not reveal that a hidden key exists.
+         * Decides from the rules alone, so that the header does not reveal that a hidden key
+         * exists.
          */
         @Override
         public boolean reportsFiltered(
@@ -117,7 +118,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         return apply(request, new KvWrite(verb, key, null, 0, unsigned(request, "cas"), null));
     }
 
-    /** True when the key was written, locked, unlocked or deleted. */
+    /** Proposes a write and responds with whether it succeeded. */
     private ApiResponse apply(ServerRequest request, KvWrite write) {
         return ApiResponse.json(request, proposer.propose(new KvOp.Write(write)));
     }
@@ -148,7 +149,10 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         }
     }
 
-    /** One key needs its right whether it exists or not. Of many, those without are left out. */
+    /**
+     * Authorizes a read. A single key requires {@code key:read} whether or not it exists. A prefix
+     * query instead omits the keys that the caller may not read.
+     */
     void check(State state, Authorizer caller, ServerRequest request) {
         if (!isPrefixQuery(request)) {
             caller.require(Permission.read(Resource.KEY, request.name()));
@@ -157,11 +161,15 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         }
     }
 
-    /** {@code keys} wins over {@code recurse}, and {@code raw} is for a single key. */
+    /**
+     * Plans a read. {@code keys} takes precedence over {@code recurse}, and {@code raw} applies
+     * only to a single key.
+     */
     public ReadPlan get(ServerRequest request) {
         String name = request.name();
         if (request.has("keys")) {
-            // All names of an empty store are an empty list; anything else is not there.
+            // Listing the keys of an empty store returns an empty list. Any other prefix without
+            // keys returns 404.
             return tree(request, name.isEmpty(), pairs -> names(request, pairs));
         }
         if (request.has("recurse")) {
@@ -180,7 +188,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
             return ApiResponse.empty(404);
         }
         if (request.has("raw")) {
-            // It may be anything: a browser must not take it for a page.
+            // The value is untrusted, so a browser must not render it as HTML.
             return ApiResponse.json(pair.value() == null ? ByteArrays.NONE : pair.value())
                     .withContentType("text/plain")
                     .with("X-Content-Type-Options", "nosniff")
@@ -208,14 +216,17 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
                 });
     }
 
-    /** Names, cut behind the first separator that follows the prefix, each once. */
+    /**
+     * Returns the distinct key names, each truncated after the first separator that follows the
+     * prefix.
+     */
     private static Iterable<String> names(ServerRequest request, Collection<KvPair> pairs) {
-        // Early clients spelt it otherwise.
+        // Early Consul clients misspelled this parameter.
         String separator = request.first(request.has("separator") ? "separator" : "seperator");
         int from = request.name().length();
         return () -> {
             var last = new AtomicReference<String>();
-            // Those that are cut to the same name follow each other.
+            // Keys are sorted, so duplicates are adjacent after truncation.
             return pairs.stream()
                     .map(pair -> cut(pair.key(), separator, from))
                     .filter(name -> !name.equals(last.getAndSet(name)))

@@ -4,11 +4,11 @@ import registry.api.KvWrite;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
-/** What changes the key-value store. */
+/** A command that changes the KV store. */
 public sealed interface KvOp<R> extends Op<R> {
     /**
-     * One write. The result is whether the key was written; a deletion without a condition always
-     * returns true.
+     * A command that performs one write and returns whether it succeeded. An unconditional delete
+     * always returns true.
      */
     record Write(KvWrite write) implements KvOp<Boolean> {
         @Override
@@ -18,8 +18,8 @@ public sealed interface KvOp<R> extends Op<R> {
     }
 
     /**
-     * Starts the pending {@linkplain LockDelay lock-delays} whose release has become visible. The
-     * result is their number.
+     * A command that starts the pending {@linkplain LockDelay lock-delays} whose release has become
+     * visible, and returns their number.
      *
      * @param index an index that the leader has applied
      * @param time when the leader applied it, as {@link registry.server.state.State#time}
@@ -31,7 +31,10 @@ public sealed interface KvOp<R> extends Op<R> {
         }
     }
 
-    /** Forgets deletions older than {@code ttlMillis}; its result is how many. */
+    /**
+     * A command that removes expired lock-delays and the tombstones older than {@code ttlMillis},
+     * and returns the number of removed tombstones.
+     */
     record Reap(long ttlMillis) implements KvOp<Integer> {
         @Override
         public Integer apply(Tx tx) {

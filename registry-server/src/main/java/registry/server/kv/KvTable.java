@@ -9,10 +9,13 @@ import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
-/** Pairs and the tombstones of deleted ones: their tables, and what is read of them. */
+/** The tables of KV pairs, tombstones and lock-delays, and their lookups. */
 @Deterministic
 public final class KvTable {
-    /** Index of the newest deletion whose tombstone was removed. No prefix reports a lower one. */
+    /**
+     * The key of the index of the newest deletion whose tombstone was reaped. No prefix query
+     * reports a lower index.
+     */
     static final String REAPED = "tombstones-reaped";
 
     static final TableDef.SecondaryIndex<KvPair> BY_SESSION =
@@ -58,7 +61,10 @@ public final class KvTable {
                 restored.isPending() || other.isPending() ? into.index() : 0);
     }
 
-    /** A lock whose holder differs from the one before the restore counts as acquired again. */
+    /**
+     * Adapts a restored pair so that its lock index never decreases. A lock whose holder differs
+     * from the one before the restore counts as acquired again.
+     */
     private static KvPair carry(KvPair pair, @Nullable KvPair here, TableDef.RestoreOffset into) {
         long locks = pair.lockIndex();
         if (here != null && here.lockIndex() >= locks) {
@@ -94,7 +100,7 @@ public final class KvTable {
         return state.table(PAIRS).viewBelow(prefix);
     }
 
-    /** The pairs below a prefix that sessions hold, by session. */
+    /** Returns the locked pairs with the prefix, sorted by session. */
     static List<KvPair> locked(StateView state, String prefix) {
         return state.table(PAIRS).groups(BY_SESSION).values().stream()
                 .flatMap(held -> held.values().stream())
@@ -102,15 +108,15 @@ public final class KvTable {
                 .toList();
     }
 
-    /** The key's ModifyIndex; the store's index while it is absent. */
+    /** Returns the key's ModifyIndex, or the index of the whole store if the key does not exist. */
     static long keyIndex(StateView state, String key) {
         KvPair pair = get(state, key);
         return pair == null ? storeIndex(state) : pair.modifyIndex();
     }
 
     /**
-     * The last change below the prefix; the store's index when nothing is there, or when the prefix
-     * is all.
+     * Returns the index of the last change under the prefix, or the index of the whole store if the
+     * prefix is empty or matches no key.
      */
     static long treeIndex(StateView state, String prefix) {
         long newest =
@@ -125,13 +131,14 @@ public final class KvTable {
         return last;
     }
 
-    /** The last change of any key. */
+    /** Returns the index of the last change to any key. */
     public static long storeIndex(StateView state) {
         return Math.max(state.index(PAIRS.name()), state.index(TOMBSTONES.name()));
     }
 
     /**
-     * True when a tombstone is older than {@code ttlMillis} at {@code time}, or a lock-delay over.
+     * Returns whether, at {@code time}, a tombstone is at least {@code ttlMillis} old or a
+     * lock-delay has reached its end time.
      */
     public static boolean hasExpired(StateView state, long time, long ttlMillis) {
         return state.table(TOMBSTONES).rows().values().stream()

@@ -24,16 +24,17 @@ import registry.server.state.StateStore;
 import registry.server.state.StateView;
 
 /**
- * The gossip members as they apply to this cluster's catalog. Gossip can contain members of other
- * clusters and forged records, so this view changes the following members:
+ * A view of the gossip members for reconciling this cluster's catalog. Gossip can contain members
+ * of other clusters and forged records, so the view applies these rules:
  *
  * <ul>
- *   <li>A member of another cluster has left.
- *   <li>A member without a cluster is not registered while two clusters are visible.
+ *   <li>A member of another cluster is reported as having left.
+ *   <li>A member without a cluster ID is not registered while servers of another cluster are
+ *       visible.
  *   <li>A member that has the name of an external node, which has no agent, cannot fail or remove
  *       that node. With ACLs enabled, it cannot take the node over either.
- *   <li>A member cannot move a node that is bound to an agent's token. The node has failed until
- *       the agent has registered its new address with that token.
+ *   <li>A member cannot change the address of a node that is bound to an agent's token. It is
+ *       reported as failed until the agent has registered its new address with that token.
  * </ul>
  *
  * <p>The first and the last rule take effect after {@link #CONFIRMATION_DELAY}, which gives the
@@ -52,7 +53,7 @@ public final class CatalogMembers implements MembershipView {
     private final LongSupplier nanoTime;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
-    /** Since when each member has contradicted the catalog, by name. */
+    /** The time at which each member began to conflict with the catalog, by member name. */
     private Map<String, Long> conflictSince = Map.of();
 
     public CatalogMembers(
@@ -131,7 +132,11 @@ public final class CatalogMembers implements MembershipView {
                 || AclTables.boundTo(catalog, node.node()) != null;
     }
 
-    /** Leaves the member's node unchanged until the conflict has lasted for the delay. */
+    /**
+     * Returns the member in the {@code confirmed} state once the conflict has lasted for the
+     * confirmation delay. Until then the member is reported as starting, which leaves its node
+     * unchanged.
+     */
     private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = nanoTime.getAsLong();
         long since = conflictSince.getOrDefault(member.name(), now);

@@ -4,11 +4,14 @@ import java.util.List;
 import registry.rpc.membership.MembershipView;
 import registry.server.raft.Consensus;
 
-/** Distinguishes the gossip members of this server's cluster from those of other clusters. */
+/**
+ * A classifier that distinguishes the gossip members of this server's cluster from those of other
+ * clusters.
+ */
 public record ClusterMembers(Consensus consensus) {
     /**
-     * Returns whether a member says that it belongs to another cluster. A client agent of a
-     * predecessor is not foreign, because it is about to follow this cluster.
+     * Returns whether a member announces another cluster's ID. A client agent of a predecessor
+     * cluster is not foreign, because it is about to switch to this cluster.
      */
     public boolean isForeign(MembershipView.Peer member) {
         String own = consensus.clusterId();

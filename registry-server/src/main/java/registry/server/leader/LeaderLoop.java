@@ -12,15 +12,16 @@ import registry.api.ApiException;
 import registry.server.feature.LeaderTask;
 
 /**
- * The one thread that does a leader's duties, while this server leads: each when something has
- * changed and at its interval.
+ * The thread that runs the leader tasks while this server is the leader. All tasks run at the start
+ * of a term and after each signal. Each task also runs when the delay that it returned has elapsed,
+ * or one second after it failed.
  */
 public final class LeaderLoop implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(LeaderLoop.class);
     private static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** How long a stop waits for a proposal under way. */
+    /** How long {@link #close} waits for a running task before interrupting it. */
     private static final Duration PATIENCE = Duration.ofSeconds(1);
 
     private final LongSupplier leadingTerm;
@@ -31,9 +32,11 @@ public final class LeaderLoop implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param leadingTerm 0 while this server does not lead
-     * @param signals gets a permit whenever the role or the members may have changed
-     * @param leadershipLost called when this server has ceased to lead; also when it may have
+     * Creates the loop without starting it.
+     *
+     * @param leadingTerm supplies the current term, or 0 if this server is not the leader
+     * @param signals receives a permit whenever the Raft role or the members may have changed
+     * @param leadershipLost called when this server has, or may have, lost leadership
      */
     public LeaderLoop(
             LongSupplier leadingTerm,
@@ -58,7 +61,8 @@ public final class LeaderLoop implements AutoCloseable {
             boolean changed = true;
             while (!closed) {
                 long term = leadingTerm.getAsLong();
-                // A signal may be all that is left of a term too short to have been seen here.
+                // A signal on a follower may be the only trace of a term that was too short for
+                // this loop to observe.
                 if (led != 0 && term != led || changed && term == 0) {
                     leadershipLost.run();
                 }
@@ -80,9 +84,9 @@ public final class LeaderLoop implements AutoCloseable {
         try {
             return duty.run().apply(term);
         } catch (ApiException e) {
-            log.warn("leader's duty postponed: duty={} error={}", duty.name(), e.text());
+            log.warn("leader task failed, will retry: task={} error=\"{}\"", duty.name(), e.text());
         } catch (RuntimeException e) {
-            log.error("leader's duty failed: duty={}", duty.name(), e);
+            log.error("leader task failed unexpectedly: task={}", duty.name(), e);
         }
         return RETRY;
     }
@@ -92,7 +96,7 @@ public final class LeaderLoop implements AutoCloseable {
         return Arrays.stream(due).map(at -> Math.max(0, at - now)).min().orElse(Long.MAX_VALUE);
     }
 
-    /** True when there was a signal; many at once count as one. */
+    /** Waits for a signal and returns whether one arrived. Multiple signals are coalesced. */
     private boolean await(long nanos) throws InterruptedException {
         boolean signalled = signals.tryAcquire(nanos, TimeUnit.NANOSECONDS);
         signals.drainPermits();

@@ -24,8 +24,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Rejects, on the leader, commands that would exhaust the heap of a server. Each table declares its
- * {@link MemoryAccounting}.
+ * The admission control with which the leader rejects commands that would exhaust the heap of a
+ * server. Each table declares its {@link MemoryAccounting}.
  *
  * <ol>
  *   <li>When the smallest heap is five eighths full, application data (keys and sessions) may grow
@@ -108,7 +108,7 @@ public final class MemoryAdmissionControl implements Proposer {
         }
         if (isTooMuch(op, smallest)) {
             throw ApiException.rejected(
-                    "no room for more data in the heap of server \"%s\": delete some, or set %s there",
+                    "not enough heap memory on server \"%s\": delete data, or set %s on that server",
                     smallest.node, HeapMonitor.setting(2 * smallest.max));
         }
     }
@@ -208,7 +208,10 @@ public final class MemoryAdmissionControl implements Proposer {
                 .orElseThrow(ApiException::noLeader);
     }
 
-    /** A server that has not reported its heap yet is assumed to have the same as this one. */
+    /**
+     * Returns the heap that a server has reported, or this server's heap size if it has not
+     * reported one yet.
+     */
     @GuardedBy("this")
     private Heap heap(Consensus.Peer server) {
         String fact = reportedFacts.getOrDefault(server.id(), Map.of()).getOrDefault(FACT, "");

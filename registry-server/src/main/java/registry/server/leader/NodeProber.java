@@ -13,7 +13,7 @@ import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.state.Keys;
 
 /**
- * Probes nodes in the background when the leader cannot rely on gossip for them.
+ * A prober that checks nodes in the background when the leader cannot rely on gossip for them.
  *
  * <p>The caller polls in rounds: it queries each node of interest and then calls {@link #endRound}.
  * A node is probed about once per second until a round omits it. Not thread-safe.
@@ -21,7 +21,7 @@ import registry.server.state.Keys;
 final class NodeProber {
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
 
-    // The same timeouts as in the gossip failure detector.
+    // These timeouts match those of the gossip failure detector.
     private static final Duration NOT_FOUND_TIMEOUT = Duration.ofSeconds(6);
     private static final Duration AGENT_DOWN_TIMEOUT = Duration.ofSeconds(10);
 

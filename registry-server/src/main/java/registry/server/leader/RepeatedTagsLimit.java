@@ -18,10 +18,10 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * Limits the size of an instance's tags multiplied by the number of its checks. Checks share the
- * tags in memory, where {@link MemoryAdmissionControl} does not notice them, but each check repeats
- * them in snapshots and responses. An instance that already exceeds the limit may stay as large as
- * it is.
+ * A limit on the size of an instance's tags multiplied by the number of its checks. Checks share
+ * the tags in memory, where {@link MemoryAdmissionControl} does not notice them, but each check
+ * repeats them in snapshots and responses. An instance that already exceeds the limit is accepted
+ * as long as it does not grow.
  */
 public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
     private static final long MAX_LENGTH = 1 << 20;

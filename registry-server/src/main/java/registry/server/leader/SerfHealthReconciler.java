@@ -35,24 +35,25 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * Keeps the catalogue in step with gossip: members that live have a node with a passing serfHealth,
- * and servers a service {@code consul}; members that failed have a critical one; members that left
- * have none. All members are compared at every run, and nothing is proposed that is there already.
+ * The leader task that reconciles the catalog with gossip. An alive member has a node with a
+ * passing serfHealth check, plus the {@code consul} service if it is a server. A failed member has
+ * a critical serfHealth check. A member that has left is deregistered. Every run compares all
+ * members and proposes only the differences.
  *
  * <p>In two cases gossip cannot be relied on, and the leader probes the node directly:
  *
  * <ul>
- *   <li>Gossip does not know the node, for example after all agents have restarted. The node is
- *       marked critical when its probes have failed for as long as gossip would have waited.
+ *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
+ *       critical when its probes have failed for as long as gossip would have waited.
  *   <li>Gossip already considered the member failed or left when the term began. This server may
  *       have been partitioned and hold an outdated record, so a probe must confirm it.
  * </ul>
  *
- * <p>A node's addresses and metadata belong to its agent's own registration: they are passed on,
- * never replaced.
+ * <p>A node's tagged addresses and metadata come from its agent's own registration and are
+ * preserved.
  *
- * <p>A member that failed is forgotten after {@code reconnect_timeout} in two places: its node
- * here, its record of gossip in {@code registry.agent.gossip.MemberTable}.
+ * <p>A failed member is reaped after {@code reconnect_timeout}. This class removes its node, and
+ * {@code registry.agent.gossip.MemberTable} removes its gossip record.
  */
 public final class SerfHealthReconciler {
     private static final Logger log = LoggerFactory.getLogger(SerfHealthReconciler.class);
@@ -69,7 +70,10 @@ public final class SerfHealthReconciler {
      */
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
-    /** How long a node that was imported is kept as it was until its agent returns. */
+    /**
+     * How long an imported node is kept unchanged while waiting for its agent. It is then
+     * deregistered.
+     */
     private static final Duration IMPORTED = Duration.ofMinutes(10);
 
     private static final String CONSUL = "consul";
@@ -91,7 +95,10 @@ public final class SerfHealthReconciler {
     private final LongSupplier nanoTime;
     private final Map<String, Long> unknownSince = new HashMap<>();
 
-    /** Members that had failed at the last run. One that gossip has forgotten since was removed. */
+    /**
+     * The members that were failed at the last run. If gossip has since dropped one, its node is
+     * deregistered.
+     */
     private final Set<String> failed = new HashSet<>();
 
     /** Members that have not been alive since the start of the term. */
@@ -105,8 +112,10 @@ public final class SerfHealthReconciler {
     private long termStart;
 
     /**
-     * @param self name of this server's node, which is never deregistered by itself
-     * @param reconnectTimeout after which a failed node is deregistered
+     * Creates a reconciler.
+     *
+     * @param self the name of this server's node, which it never deregisters
+     * @param reconnectTimeout the time after which a node that is unknown to gossip is deregistered
      */
     public SerfHealthReconciler(
             StateStore store,
@@ -169,8 +178,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * A member that can't be reconciled, for instance because of a name conflict, must not stop the
-     * others.
+     * Runs the work for one member and logs a rejection, such as a name conflict, so that it does
+     * not block the other members.
      */
     private static void tell(String name, Runnable work) {
         try {
@@ -179,7 +188,7 @@ public final class SerfHealthReconciler {
             if (e.kind() != ApiException.Kind.REFUSED) {
                 throw e;
             }
-            log.warn("member not reconciled: name={} error={}", name, e.text());
+            log.warn("failed to reconcile member: name={} error=\"{}\"", name, e.text());
         }
     }
 
@@ -205,7 +214,10 @@ public final class SerfHealthReconciler {
         }
     }
 
-    /** Returns whether the node is dealt with, so that it need not be considered again. */
+    /**
+     * Deregisters the node of a failed member that gossip has dropped. Returns false if that must
+     * be retried in the next run.
+     */
     private boolean deregisterForgotten(String name) {
         Node node = CatalogTable.node(store.current(), name);
         if (node != null && !mayDeregister(node)) {
@@ -216,8 +228,9 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Deregistering a node releases its name for another agent's token. Gossip can be forged, so a
-     * node that is bound to a token is deregistered only after a probe of its address has failed.
+     * Returns whether a node may be deregistered, which releases its name for another agent's
+     * token. Gossip can be forged, so a node that is bound to a token is deregistered only after a
+     * probe of its address has failed.
      */
     private boolean mayDeregister(Node node) {
         return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
@@ -259,9 +272,10 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * A passing serfHealth reserves a node's name for its ID. In gossip a name has one member, so
-     * the ID of another one is out of date: of restored data, or of a machine installed anew. The
-     * sessions that depended on that agent end.
+     * Removes the serfHealth check of a node whose ID differs from the member's, because a passing
+     * check reserves the name for that ID. Names are unique in gossip, so the stored ID is stale:
+     * it comes from restored data or from before a reinstallation. Removing the check invalidates
+     * the sessions of the previous agent.
      */
     private void releaseName(State state, @Nullable Node node, MembershipView.Peer member) {
         if (node != null
@@ -290,7 +304,10 @@ public final class SerfHealthReconciler {
         }
     }
 
-    /** A node that gets the id of another one takes its place, which needs the same agent. */
+    /**
+     * Rejects a member whose ID belongs to a node that is bound to another agent's token, because
+     * registering the member would replace that node.
+     */
     private static void refuseForeignId(State state, MembershipView.Peer member) {
         Node holder = CatalogTable.nodeById(state, member.id());
         if (holder == null || Keys.fold(holder.node()).equals(Keys.fold(member.name()))) {
@@ -343,7 +360,7 @@ public final class SerfHealthReconciler {
             Duration gone = Duration.ofNanos(now - since);
             boolean imported = state.index(IndexKeys.awaited(node)) != 0;
             if (gone.compareTo(imported ? IMPORTED : reconnectTimeout) >= 0) {
-                String why = imported ? "imported, no agent returned" : "reaped";
+                String why = imported ? "import-timeout" : "reaped";
                 tell(node, () -> deregister(node, why));
             } else if (!imported) {
                 probeUnknown(
@@ -353,6 +370,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
+     * Probes a node that is unknown to gossip, and marks it critical when the probes time out.
+     *
      * @param isNew whether the node was registered recently and during this term
      */
     private void probeUnknown(String name, boolean isNew) {

@@ -1,4 +1,7 @@
-/** What only the leader does: reconciling the catalogue with the gossip members. */
+/**
+ * The work that only the leader does: running leader tasks, reconciling the catalog with gossip,
+ * and admission control.
+ */
 @NullMarked
 package registry.server.leader;
 

@@ -32,10 +32,15 @@ import registry.server.session.SessionTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
-/** Keeps prepared queries, shows them and runs them. Source: Consul 1.9.8 */
+/**
+ * The {@code /v1/query} endpoints, which manage and execute prepared queries. Source: Consul 1.9.8
+ */
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
 
-    /** Makes an execution that finds no instance return the query, for {@link QueryFailover}. */
+    /**
+     * The internal parameter that makes an execution without results include the query definition,
+     * for {@link QueryFailover}.
+     */
     static final String FAILOVER = "_failover";
 
     private static final String APPLY_TIMER = "prepared-query.apply";
@@ -55,7 +60,10 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                     .with(RouteFlag.DISCOVERY, RouteFlag.UNCACHEABLE)
                     .with(new ExecuteOptions());
 
-    /** Executes the {@link ServiceQuery} in the body on behalf of another datacenter. */
+    /**
+     * The internal route that executes the {@link ServiceQuery} in the body on behalf of another
+     * datacenter.
+     */
     public static final ServerRoute<QueryEndpoint> EXECUTE_REMOTE =
             ServerRoute.query("PreparedQuery.Run", QueryEndpoint::run, EXECUTION_PARAMS)
                     .with(RouteFlag.QUERY_BODY);
@@ -74,7 +82,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                     ServerRoute.query("/v1/query/*/explain", QueryEndpoint::explain)
                             .with(RouteFlag.DISCOVERY));
 
-    /** A query that was stored with a token runs with that token instead of the caller's. */
+    /**
+     * The options that run a query with its stored token, if it has one, instead of the caller's.
+     */
     private static final class ExecuteOptions implements ServerRoute.QueryOptions {
         @Override
         public String tokenOverride(State state, ServerRequest request) {
@@ -123,10 +133,12 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      * Requires permission to create, change or delete a query.
      *
      * <p>A query without a name is private to its session, and Consul requires no permission for
-     * it. Here the permission to write that session is enough, so that the application that owns
-     * the session needs nothing else but an anonymous client cannot fill the store.
+     * it. Here the permission to write that session is required and sufficient, so that the
+     * application that owns the session needs nothing else but an anonymous client cannot fill the
+     * store.
      *
-     * @param asked how the request names the query
+     * @param requestedName the name or ID by which the request refers to the query, for the error
+     *     message
      */
     private static void mayWrite(
             State state, Authorizer caller, PreparedQuery query, String asked) {
@@ -143,8 +155,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * The id of a query that the caller may change. The log decides in the end, but an unknown one
-     * is reported before errors in the query.
+     * Returns the ID of the query in the path, after checking that it exists and that the caller
+     * may change it. The state machine checks existence again, but an unknown ID must be reported
+     * before validation errors.
      */
     private static String known(State state, Authorizer caller, ServerRequest request) {
         String id = Keys.fold(request.name());
@@ -198,7 +211,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         }
     }
 
-    /** {@code /v1/query}: all queries by id. */
+    /** Serves {@code /v1/query}: the queries that the caller may list, sorted by ID. */
     public ReadPlan list(ServerRequest request) {
         return ReadPlan.of(
                 QueryTable.QUERIES.name(),
@@ -231,7 +244,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
     }
 
-    /** {@code /v1/query/ID}: a list of one. */
+    /** Serves {@code /v1/query/ID}: a list that contains the query. */
     public ReadPlan get(ServerRequest request) {
         String id = Keys.fold(request.name());
         Keys.requireUuid(id, "failed prepared query lookup");
@@ -241,8 +254,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * {@code /v1/query/ID-OR-NAME/execute}: the instances, in a new random order each time. Never
-     * blocks.
+     * Serves {@code /v1/query/ID-OR-NAME/execute}: the instances, shuffled for each request. This
+     * is never a blocking query.
      */
     public ReadPlan execute(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
@@ -288,7 +301,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     private record Explained(PreparedQuery query, @JsonUnwrapped Meta meta) {}
 
-    /** What describes the answer itself, as in Consul. */
+    /** The query metadata that Consul includes in the response body. */
     private record Meta(
             int index,
             long lastContact,
@@ -310,7 +323,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         }
     }
 
-    /** {@code /v1/query/ID-OR-NAME/explain}: the query that would be run. */
+    /** Serves {@code /v1/query/ID-OR-NAME/explain}: the query that would be executed. */
     public ReadPlan explain(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
         return now((state, caller) -> {

@@ -24,19 +24,22 @@ import registry.server.catalog.InstanceSelector;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
-/** Which instances a query finds, and in which order. Source: Consul 1.9.8 */
+/**
+ * The selection and ordering of the instances that a prepared query returns. Source: Consul 1.9.8
+ */
 final class QueryExecutor {
 
     private QueryExecutor() {}
 
     /**
-     * The healthy instances that the query selects, in random order, those of the node {@code near}
-     * first.
+     * Returns the healthy instances that match the query, in random order except that those on the
+     * {@code near} node come first.
      *
-     * @param asked the client's address, and the limit
+     * @param request provides the {@code near}, {@code limit} and {@code connect} parameters and
+     *     the client's address
      */
     static List<ServiceEntry> run(State state, ServiceQuery query, ServerRequest asked) {
-        // Without a mesh no service has a proxy.
+        // There is no service mesh, so no service has a proxy.
         if (query.connect() || Boolean.TRUE.equals(GoBool.parse(asked.first("connect")))) {
             return List.of();
         }
@@ -56,7 +59,10 @@ final class QueryExecutor {
                 .toList();
     }
 
-    /** Parameters of the URL take precedence over the query. */
+    /**
+     * Returns the name of the node to sort first, or an empty string. The URL parameter takes
+     * precedence over the query definition.
+     */
     private static String near(State state, ServiceQuery query, ServerRequest asked) {
         String near = asked.first("near").isEmpty() ? query.near() : asked.first("near");
         return switch (near) {

@@ -20,13 +20,13 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * A server that executes a prepared query in other datacenters, one after the other, when this one
- * has no instance.
+ * A server client that executes a prepared query in other datacenters, one at a time, when the
+ * local datacenter has no matching instance.
  *
- * @param serverClient this server, which answers everything else alone
- * @param names of the other datacenters, the nearest first
- * @param servers those of one of them
- * @param missing as {@link Datacenters#discoveryError}
+ * @param serverClient the local server, which handles all other requests
+ * @param names supplies the names of the other datacenters, nearest first
+ * @param servers returns the client for a datacenter
+ * @param discoveryError see {@link Datacenters#discoveryError}
  */
 public record QueryFailover(
         ServerClient serverClient,
@@ -43,20 +43,26 @@ public record QueryFailover(
         return showsQuery(own) ? elsewhere(request, own) : own;
     }
 
-    /** Whether there are no instances; the query comes first then. */
+    /**
+     * Returns whether the response starts with the query definition, which means that no instance
+     * was found.
+     */
     private static boolean showsQuery(ApiResponse reply) {
         int begin = Math.min(reply.body().length, "{    'Query'".length() + 1);
         return new String(reply.body(), 0, begin, StandardCharsets.UTF_8).contains("\"Query\"");
     }
 
-    /** The parameters of an execution, and one that asks for what another datacenter needs. */
+    /** Derives a request that includes the {@link QueryEndpoint#FAILOVER} parameter. */
     private static ServerRequest asked(ServerRequest request, RpcRoute route, String name) {
         var params = new TreeMap<>(request.params());
         params.put(QueryEndpoint.FAILOVER, List.of(""));
         return request.derive(route, name, params);
     }
 
-    /** The nearest ones first, then those that are listed. */
+    /**
+     * Returns the datacenters to try: the {@code NearestN} nearest, and then those listed
+     * explicitly.
+     */
     private static Set<String> targets(Failover failover, List<String> known) {
         Set<String> targets =
                 new LinkedHashSet<>(known.subList(0, Math.min(failover.nearestN(), known.size())));
@@ -70,10 +76,11 @@ public record QueryFailover(
     }
 
     /**
-     * Executes it in one datacenter after the other, until one has an instance.
+     * Executes the query in each target datacenter until one returns an instance.
      *
-     * @param own the answer of this one, with the query
-     * @throws ApiException when none has, and one could not be asked: it may have
+     * @param localResponse the response of this datacenter, which contains the query definition
+     * @throws ApiException if no instance was found and a datacenter that might have one could not
+     *     be queried
      */
     private ApiResponse elsewhere(ServerRequest wanted, ApiResponse own)
             throws InterruptedException {
@@ -87,7 +94,7 @@ public record QueryFailover(
         Set<String> targets = targets(failover, known);
         boolean wantsMore = failover.nearestN() > known.size() || !known.containsAll(targets);
         ApiException lost = wantsMore ? missing.get() : null;
-        // Unknown names do not count.
+        // Unknown datacenters are skipped and do not count as failovers.
         targets.retainAll(known);
         int failovers = 0;
         for (String datacenter : targets) {

@@ -8,9 +8,12 @@ import registry.server.state.Op;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** What changes prepared queries. Each one's result is the query's id. */
+/** A command that changes prepared queries and returns the query's ID. */
 public sealed interface QueryOp extends Op<String> {
-    /** Adds a query. One whose ID exists already was sent twice. */
+    /**
+     * A command that adds a query. It is idempotent: an existing ID means that the command is a
+     * duplicate.
+     */
     record Create(PreparedQuery query) implements QueryOp {
         @Override
         public String apply(Tx tx) {
@@ -53,8 +56,7 @@ public sealed interface QueryOp extends Op<String> {
     }
 
     /**
-     * Queries are found by ID or by name. So a name must be unique, and must not be another query's
-     * ID.
+     * Rejects a name that is another query's name or ID, because queries are looked up by either.
      */
     private static void refuseAlias(Tx tx, PreparedQuery query) {
         String name = Keys.fold(query.name());

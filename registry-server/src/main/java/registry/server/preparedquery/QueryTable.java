@@ -11,18 +11,21 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** Prepared queries: their table, and how a name finds one. */
+/** The table of prepared queries, and their lookup by ID, name or template prefix. */
 @Deterministic
 public final class QueryTable {
 
-    /** Longer names match no template, which bounds the size of the result. */
+    /**
+     * The maximum length of a name that can match a template, which bounds the size of the rendered
+     * query.
+     */
     private static final int MAX_NAME = 255;
 
     static final TableDef.SecondaryIndex<PreparedQuery> BY_NAME =
             new TableDef.SecondaryIndex<>(
                     query -> query.name().isEmpty() ? null : Keys.fold(query.name()));
 
-    /** Templates by their prefix in any case, which may be empty. */
+    /** The index of templates by their lowercase prefix, which may be empty. */
     static final TableDef.SecondaryIndex<PreparedQuery> BY_PREFIX =
             new TableDef.SecondaryIndex<>(
                     query -> query.isTemplate() ? Keys.fold(query.name()) : null);
@@ -49,8 +52,10 @@ public final class QueryTable {
     }
 
     /**
-     * The query of an id, else of a name, else the template with the longest prefix of it; ready to
-     * be run.
+     * Returns the query with the ID, or else with the name, or else the template with the longest
+     * matching prefix. A template is rendered. Returns null if nothing matches.
+     *
+     * @throws ApiException if the ID is that of a template
      */
     public static @Nullable PreparedQuery resolve(State state, String idOrName) {
         String name = Keys.fold(idOrName);

@@ -20,8 +20,8 @@ import registry.rpc.filter.BoundedRegex;
 import registry.server.state.Deterministic;
 
 /**
- * A query that is filled in from the name it is asked under. Whatever a template may hold, filling
- * it in takes linear time and makes at most {@link #MAX_PLACES} copies of the name.
+ * A prepared query template, which is rendered from the name in the request. For any template,
+ * rendering takes linear time and makes at most {@link #MAX_VARIABLES} copies of the name.
  */
 @Deterministic
 record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
@@ -29,7 +29,9 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     private static final int MAX_PLACES = 256;
 
     /**
-     * @throws ApiException with Consul's message when it is not a valid template
+     * Validates and compiles a template.
+     *
+     * @throws ApiException with Consul's message if the template is invalid
      */
     static QueryTemplate compile(PreparedQuery query) {
         String type = query.template().type();
@@ -54,7 +56,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
                 });
         if (places.get() > MAX_PLACES) {
             throw ApiException.rejected(
-                    REFUSED + "more than " + MAX_PLACES + " places to be filled in");
+                    REFUSED + "more than " + MAX_PLACES + " template variables");
         }
         return new QueryTemplate(query, regex(query.template().regexp()));
     }
@@ -73,7 +75,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         }
     }
 
-    /** The query for {@code name}, which begins with the template's in some case. */
+    /** Renders the query for {@code name}, which starts with the template's name, ignoring case. */
     PreparedQuery fill(String name) {
         String prefix = query.name();
         var values =
@@ -98,10 +100,10 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     }
 
     /**
-     * Puts another text in the place of each one.
+     * Replaces every string in a JSON tree.
      *
-     * @param path leads to the value, as in {@code .Tags[0]}
-     * @param visitor gets path and text
+     * @param path the location of {@code value}, such as {@code .Tags[0]}
+     * @param visitor maps a path and a string to the replacement
      */
     private static JsonNode walk(String path, JsonNode value, BinaryOperator<String> visitor) {
         switch (value) {

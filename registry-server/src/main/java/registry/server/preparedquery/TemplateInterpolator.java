@@ -7,25 +7,27 @@ import java.util.regex.Pattern;
 import registry.server.state.Deterministic;
 
 /**
- * What the variables in a template's texts stand for: <code>${name.full}</code>, <code>
- * ${name.prefix}</code>, <code>${name.suffix}</code>, <code>${match(N)}</code>, <code>
- * ${agent.segment}</code>. Two dollars before the brace stand for the text itself. Of Consul's HIL
- * only these exist, no arithmetic.
+ * The values of the variables in a template: <code>${name.full}</code>, <code>${name.prefix}</code>
+ * , <code>${name.suffix}</code>, <code>${match(N)}</code> and <code>${agent.segment}</code>. A
+ * doubled dollar sign escapes a variable. The rest of Consul's HIL language, such as arithmetic, is
+ * not supported.
  *
- * @param groups of the template's expression; the first one is the whole match
+ * @param groups the capture groups of the template's regular expression; group 0 is the whole match
  */
 @Deterministic
 record TemplateInterpolator(String full, String prefix, String suffix, List<String> groups) {
     private static final Pattern VARIABLE = Pattern.compile("\\$\\$\\{|\\$\\{([^}]*)(\\}?)");
     private static final Pattern MATCH = Pattern.compile("match\\(\\s*(-?[0-9]{1,9})\\s*\\)");
 
-    /** How many variables a text has, at the most. */
+    /** Returns an upper bound for the number of variables in a string. */
     static long count(String text) {
         return VARIABLE.matcher(text).results().count();
     }
 
     /**
-     * @throws IllegalArgumentException with what can't be understood
+     * Replaces the variables in a string with their values.
+     *
+     * @throws IllegalArgumentException if a variable is unknown or unterminated
      */
     String fill(String text) {
         return VARIABLE.matcher(text).replaceAll(found -> Matcher.quoteReplacement(value(found)));
@@ -36,7 +38,7 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
             return "${";
         }
         if (found.group(2).isEmpty()) {
-            throw new IllegalArgumentException("\"${\" without its \"}\"");
+            throw new IllegalArgumentException("\"${\" has no closing \"}\"");
         }
         String word = found.group(1).strip();
         Matcher match = MATCH.matcher(word);
@@ -48,11 +50,12 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
             case "name.full" -> full;
             case "name.prefix" -> prefix;
             case "name.suffix" -> suffix;
-            // There is one segment, without a name.
+            // Network segments are not supported, so this is always the unnamed default segment.
             case "agent.segment" -> "";
             default ->
                     throw new IllegalArgumentException(
-                            "\"%s\" is none of name.full, name.prefix, name.suffix, match(N), agent.segment"
+                            ("unknown variable \"%s\", expected name.full, name.prefix, name.suffix,"
+                                            + " match(N) or agent.segment")
                                     .formatted(word));
         };
     }

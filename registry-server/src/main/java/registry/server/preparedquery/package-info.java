@@ -1,4 +1,4 @@
-/** Prepared queries: storage, templates, execution. */
+/** The storage, templates and execution of prepared queries. */
 @NullMarked
 package registry.server.preparedquery;
 

@@ -30,9 +30,12 @@ import registry.server.state.State;
 import registry.server.state.Table;
 import registry.server.state.Tx;
 
-/** {@code /v1/session}: sessions, which may hold locks. Source: Consul 1.9.8 */
+/** The {@code /v1/session} endpoints. Source: Consul 1.9.8 */
 public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration minTtl) {
-    /** A session ends after so many TTLs: Consul's clients renew when one has passed. */
+    /**
+     * The number of TTLs after which a session expires. Consul's clients may renew only after a
+     * full TTL has passed.
+     */
     public static final int GRACE_TTLS = 2;
 
     public static final ServerRoute<SessionEndpoint> CREATE =
@@ -70,10 +73,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     private static final long DEFAULT_LOCK_DELAY = Duration.ofSeconds(15).toNanos();
     private static final List<String> DEFAULT_CHECKS = List.of(HealthCheck.SERF_HEALTH);
 
-    /** A lock-delay below so many nanoseconds is meant in seconds. */
+    /** The value below which a lock-delay is interpreted as seconds instead of nanoseconds. */
     private static final long SECONDS_BELOW = 1_000;
 
-    /** Begins a session under an id of our own. */
+    /** Creates a session with a server-generated ID. */
     ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         Session session =
                 RequestBodyDecoder.readOptional(
@@ -93,7 +96,9 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * @param agent the node of a session that names none
+     * Decodes a session from a request body.
+     *
+     * @param defaultNode the node to use if the body names none
      */
     private static Session session(RequestBodyDecoder body, String agent) {
         List<String> nodeChecks = nodeChecks(body, "NodeChecks");
@@ -121,7 +126,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return session;
     }
 
-    /** Either list ends the other when it is empty. */
+    /**
+     * Returns the check IDs in a field, or serfHealth if the field is absent. An explicitly empty
+     * {@code Checks} or {@code NodeChecks} disables all node checks.
+     */
     private static List<String> nodeChecks(RequestBodyDecoder body, String name) {
         return body.has(name) ? body.list(name, String.class) : DEFAULT_CHECKS;
     }
@@ -153,7 +161,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return ttl;
     }
 
-    /** Ends a session; true for an unknown one too. */
+    /** Destroys a session. Responds with true even if the session does not exist. */
     ApiResponse destroy(State state, Authorizer caller, ServerRequest request) {
         String id = owned(state, caller, request);
         return ApiResponse.json(request, change(state, caller, new SessionOp.Destroy(id)));
@@ -169,7 +177,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return ApiResponse.json(request, List.of(session));
     }
 
-    /** Whoever may write no session can only name one that is not there: not through the log. */
+    /**
+     * Proposes a command. A caller without any {@code session:write} permission can only get here
+     * with an unknown session, so its command is evaluated locally to keep it out of the Raft log.
+     */
     private <R> R change(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();
         return rules.isWarnMode()
@@ -179,7 +190,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * The id in a request whose caller may end that session; one that is not there is anybody's.
+     * Returns the session ID in the request, after checking that the caller may write that session.
+     * An unknown session requires no permission.
      */
     private static String owned(State state, Authorizer caller, ServerRequest request) {
         String id = id(request);
@@ -201,7 +213,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return id;
     }
 
-    /** The session of an id, as a list of one or none. */
+    /** Serves {@code /v1/session/info/ID}: a list that contains the session, or is empty. */
     public ReadPlan info(ServerRequest request) {
         String id = id(request);
         return sessions(all -> Stream.ofNullable(all.get(id)));

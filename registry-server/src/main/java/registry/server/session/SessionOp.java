@@ -8,12 +8,16 @@ import registry.server.catalog.CatalogTable;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
-/** What changes sessions. What they held is let go by the state machine in the same command. */
+/**
+ * A command that changes sessions. When a session is invalidated, the state machine releases its
+ * locks and deletes its prepared queries in the same command.
+ */
 public sealed interface SessionOp<R> extends Op<R> {
     /**
-     * Creates a session; the result is its ID.
+     * A command that creates a session and returns its ID.
      *
-     * @param graceMillis lifetime without a renewal; 0 is unlimited
+     * @param graceMillis the time after which the session expires unless it is renewed, or 0 if it
+     *     has no TTL
      */
     record Create(Session session, long graceMillis) implements SessionOp<String> {
         @Override
@@ -22,7 +26,7 @@ public sealed interface SessionOp<R> extends Op<R> {
                 throw ApiException.rejected("Missing node registration");
             }
             SessionTable.checks(session).forEach(id -> requireHealthy(tx, id));
-            // A proposal may come twice: the first one counts.
+            // The command is idempotent: a duplicate proposal leaves the session unchanged.
             if (!SessionTable.lives(tx, session.id())) {
                 Session created = session.withIndexes(tx.index(), tx.index());
                 tx.put(
@@ -44,7 +48,7 @@ public sealed interface SessionOp<R> extends Op<R> {
         }
     }
 
-    /** Ends a session; an unknown one has ended already. */
+    /** A command that destroys a session. It succeeds even if the session does not exist. */
     record Destroy(String id) implements SessionOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -57,8 +61,8 @@ public sealed interface SessionOp<R> extends Op<R> {
     }
 
     /**
-     * Gives a session its full time again; its result is the session. No index changes and no query
-     * wakes.
+     * A command that restarts a session's TTL and returns the session. It changes no index and
+     * wakes no blocking query.
      */
     record Renew(String id) implements SessionOp<Session> {
         @Override
@@ -76,7 +80,10 @@ public sealed interface SessionOp<R> extends Op<R> {
         }
     }
 
-    /** Ends those of the sessions whose TTL has passed; the result is their number. */
+    /**
+     * A command that invalidates those of the listed sessions whose deadline has passed, and
+     * returns their number.
+     */
     record Expire(List<String> ids) implements SessionOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
@@ -93,8 +100,8 @@ public sealed interface SessionOp<R> extends Op<R> {
     }
 
     /**
-     * Restarts the TTL of every session: a new leader does not know which renewals failed to reach
-     * the old one. The result is the number of sessions with a TTL.
+     * A command that restarts the TTL of every session, because a new leader cannot know which
+     * renewals failed to reach its predecessor. It returns the number of sessions with a TTL.
      */
     record ResetTtls(long term) implements SessionOp<Integer> {
         @Override

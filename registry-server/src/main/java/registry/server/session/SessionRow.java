@@ -4,11 +4,11 @@ import registry.api.Session;
 import registry.server.state.Deterministic;
 
 /**
- * A session and until when it lives.
+ * A session with its expiration deadline.
  *
- * @param graceMillis from a renewal until it ends; 0 when it has no TTL
- * @param deadline when it ends unless it is renewed, as {@link registry.server.state.State#time}; 0
- *     when it has no TTL
+ * @param graceMillis the time from a renewal until the session expires, or 0 if it has no TTL
+ * @param deadline when the session expires unless it is renewed, as {@link
+ *     registry.server.state.State#time}, or 0 if it has no TTL
  */
 @Deterministic
 public record SessionRow(Session session, long graceMillis, long deadline) {

@@ -9,7 +9,7 @@ import registry.server.state.Keys;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** Sessions: their table, and how a command begins, renews and ends them. */
+/** The table of sessions, and the operations that invalidate them. */
 @Deterministic
 public final class SessionTable {
     static final TableDef.SecondaryIndex<SessionRow> BY_NODE =
@@ -36,7 +36,7 @@ public final class SessionTable {
         return tx.get(SESSIONS, id) != null;
     }
 
-    /** The checks that end a session when they fail. */
+    /** Returns the IDs of the checks whose failure invalidates the session. */
     static Stream<String> checks(Session session) {
         List<Session.ServiceCheck> bound = session.serviceChecks();
         return Stream.concat(
@@ -49,7 +49,7 @@ public final class SessionTable {
                 .forEach(live -> end(tx, live));
     }
 
-    /** The check has failed or gone: sessions bound to it end. */
+    /** Invalidates the sessions bound to a check that has become critical or was removed. */
     public static void checkLost(Tx tx, HealthCheck check) {
         String id = Keys.fold(check.checkId());
         List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(check.node())).values()).stream()

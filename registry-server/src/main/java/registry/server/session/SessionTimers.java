@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import registry.server.state.StateStore;
 
 /**
- * Decides on the leader when to propose the expiry of a session. Thread-safe.
+ * The leader's timers that decide when to propose the expiry of a session. Thread-safe.
  *
  * <p>The replicated deadline counts from the moment at which a renewal was proposed, but the client
  * counts from the response, which a slow disk can delay by longer than the TTL. The leader
@@ -21,6 +21,8 @@ import registry.server.state.StateStore;
  */
 public final class SessionTimers {
     /**
+     * The timer of one session.
+     *
      * @param renewals the number of running renewals
      * @param deadline the earliest expiry, as {@link registry.server.state.State#time}
      */
@@ -35,7 +37,9 @@ public final class SessionTimers {
     private final Map<String, Timer> timers = new ConcurrentHashMap<>();
 
     /**
-     * @param time the leader's current {@link registry.server.state.State#time}
+     * Creates the timers.
+     *
+     * @param time supplies the leader's current {@link registry.server.state.State#time}
      */
     public SessionTimers(StateStore store, LongSupplier time) {
         this.store = store;

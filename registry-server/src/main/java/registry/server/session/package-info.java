@@ -1,4 +1,4 @@
-/** Sessions, which hold locks, and what ends them. */
+/** Sessions, their TTLs and their invalidation. */
 @NullMarked
 package registry.server.session;
 

@@ -28,9 +28,9 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /**
- * Transactions, with their defaults and refusals. Source: Consul 1.9.8
+ * The endpoints that validate, authorize and run transactions. Source: Consul 1.9.8
  *
- * @param listsKeys whether many keys need key:list on their prefix
+ * @param keyListPolicy whether {@code get-tree} requires {@code key:list} on the prefix
  */
 public record TxnEndpoint(
         Proposer proposer,
@@ -39,18 +39,18 @@ public record TxnEndpoint(
         RequestLimits limits,
         boolean listsKeys) {
 
-    /** Applies the {@link Txn} in the body, which must contain a write. */
+    /** The internal route that applies the {@link Txn} in the body, which must contain a write. */
     public static final ServerRoute<TxnEndpoint> APPLY =
             ServerRoute.write("PUT", "Txn.Apply", TxnEndpoint::write).timedAs("txn.apply");
 
-    /** Runs the read-only {@link Txn} in the body. */
+    /** The internal route that runs the read-only {@link Txn} in the body. */
     public static final ServerRoute<TxnEndpoint> READ =
             ServerRoute.unfilteredQuery("Txn.Read", ServerRoute.Check.none(), TxnEndpoint::plan)
                     .with(RouteFlag.QUERY_BODY);
 
     public static final List<ServerRoute<TxnEndpoint>> ROUTES = List.of(APPLY, READ);
 
-    /** The most that a transaction may read which also writes, in bytes of values. */
+    /** The maximum size of the results of a transaction that contains a write. */
     private static final long MAX_READ = 1 << 20;
 
     private static final long ROW_BYTES = 200;
@@ -91,7 +91,7 @@ public record TxnEndpoint(
         return result.errors() == null ? 200 : 409;
     }
 
-    /** What the answer to a transaction that only reads has more than others. */
+    /** The response to a read-only transaction, which adds query metadata to the result. */
     private record Read(
             @JsonUnwrapped TxnResult result,
             long index,
@@ -112,9 +112,10 @@ public record TxnEndpoint(
     }
 
     /**
-     * Runs the steps, or says why none of them had an effect.
+     * Validates and proposes a transaction, and returns its results or the errors that rolled it
+     * back.
      *
-     * @param state the present one, in which they are tried
+     * @param state the current state, used for a dry run that measures the results
      */
     private TxnResult apply(State state, Authorizer caller, ServerRequest request, Txn txn) {
         var failures = new ArrayList<Failure>();
@@ -128,15 +129,17 @@ public record TxnEndpoint(
             if (ReadThrottle.run(request, throttle -> readsTooMuch(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "A transaction that writes may read at most 1 MB, one that only reads as much as it likes");
+                        "A transaction with writes may read at most 1 MB; use a read-only "
+                                + "transaction to read more");
             }
         }
         return proposer.propose(new TxnOp(complete));
     }
 
     /**
-     * Returns whether the response, which is built in memory, would exceed {@link #MAX_READ}.
-     * Hidden rows do not count, because the limit would otherwise reveal their existence and size.
+     * Returns whether the response, which is built in memory, would exceed {@link
+     * #MAX_RESULT_BYTES}. Hidden rows do not count, because the limit would otherwise reveal their
+     * existence and size.
      */
     private static boolean readsTooMuch(
             TxnResult result, Authorizer caller, ReadThrottle throttle) {
@@ -154,10 +157,11 @@ public record TxnEndpoint(
         return false;
     }
 
-    /** Runs steps that only read, all of them in {@code state}. */
+    /** Runs a read-only transaction against {@code state}. */
     private TxnResult read(State state, Txn txn) {
         if (txn.writes()) {
-            throw ApiException.badRequest("a transaction that writes is no read");
+            throw ApiException.badRequest(
+                    "a read-only transaction must not contain write operations");
         }
         var failures = new ArrayList<Failure>();
         Txn complete = complete(txn, failures);
@@ -197,13 +201,14 @@ public record TxnEndpoint(
                     new Txn.CheckOp(
                             check.verb(),
                             rules.complete(check.check().node(), check.check())
-                                    // Unlike in a registration it is not made of the definition.
+                                    // Unlike a registration, a transaction does not derive the
+                                    // type from the definition.
                                     .with(c -> c.type = type));
         }
         return new Txn.Op(op.kv(), node, of, check);
     }
 
-    /** Whether a step of the catalogue puts what it names. */
+    /** Returns whether a catalog verb creates or updates its object. */
     private static boolean puts(String verb) {
         return verb.equals("set") || verb.equals("cas");
     }

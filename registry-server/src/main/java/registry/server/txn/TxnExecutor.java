@@ -29,8 +29,9 @@ import registry.server.state.Keys;
 import registry.server.state.Tx;
 
 /**
- * Runs the steps of a transaction in order, each on the changes of those before it. All steps are
- * tried so that all errors are reported together; after an error all changes are undone.
+ * The executor of a transaction's operations. They run in order, and each sees the changes of the
+ * earlier ones. All operations are attempted so that all errors are reported together. If any
+ * fails, all changes are rolled back.
  */
 @Deterministic
 final class TxnExecutor {
@@ -54,7 +55,8 @@ final class TxnExecutor {
             }
         }
         if (failures.isEmpty()) {
-            // A flat map would hold all rows of a step.
+            // Streams are concatenated because iterating over flatMap would buffer all rows of an
+            // operation.
             return TxnResult.succeeded(() ->
                     steps.results.stream()
                             .map(Supplier::get)
@@ -111,11 +113,11 @@ final class TxnExecutor {
     }
 
     /**
-     * Does a step on a row of the catalogue.
+     * Runs an operation on a node, service or check.
      *
-     * @param name of the row, for refusals
-     * @param expected the ModifyIndex for the verbs that compare; 0 for a row that must not be
-     *     there, which so can't be deleted
+     * @param name the description of the row, for error messages
+     * @param expected the ModifyIndex for check-and-set verbs. 0 means that the row must not exist,
+     *     so {@code delete-cas} with 0 always fails.
      */
     private void run(
             String verb,
@@ -139,7 +141,8 @@ final class TxnExecutor {
             case "get" -> {}
             case "set", "cas" -> put.accept(new CatalogChanges(tx));
             case "delete", "delete-cas" -> {
-                // With an ID that nothing has, the target might be the whole node.
+                // Skip rows that do not exist, because an empty ID would deregister the whole
+                // node.
                 if (before.isPresent()) {
                     new CatalogChanges(tx).deregister(target);
                 }
@@ -152,7 +155,7 @@ final class TxnExecutor {
         stored.get().ifPresent(this::add);
     }
 
-    /** The node of the ID, when one is given, else of the name. */
+    /** Returns the stored node by ID if one is given, and otherwise by name. */
     private @Nullable Node stored(Node wanted) {
         return wanted.id().isEmpty()
                 ? CatalogTable.node(tx, wanted.node())
@@ -242,7 +245,10 @@ final class TxnExecutor {
         return pair;
     }
 
-    /** The client knows the value that it writes: the result has none. */
+    /**
+     * Applies a write and adds the pair to the results without its value, which the client already
+     * has.
+     */
     private void write(Txn.Kv op, Verb verb, String otherwise) {
         if (!apply(op, verb)) {
             throw ApiException.rejected(otherwise);
@@ -259,7 +265,7 @@ final class TxnExecutor {
                 .write(new KvWrite(verb, op.key(), op.value(), op.flags(), op.index(), session));
     }
 
-    /** As Go's {@code %q} does for what is printable. */
+    /** Quotes printable text like Go's {@code %q}. */
     private static String quoted(String text) {
         return '"' + text.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
     }

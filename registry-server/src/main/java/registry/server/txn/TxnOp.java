@@ -5,7 +5,10 @@ import registry.api.TxnResult;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
-/** All steps or none. The result contains what they have read and written, or the errors. */
+/**
+ * A command that applies a transaction atomically. It returns the rows that were read and written,
+ * or the errors.
+ */
 public record TxnOp(Txn txn) implements Op<TxnResult> {
     @Override
     public TxnResult apply(Tx tx) {

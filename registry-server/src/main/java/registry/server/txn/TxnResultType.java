@@ -10,7 +10,7 @@ import registry.api.json.Json;
 import registry.server.state.Deterministic;
 import registry.server.state.ResultType;
 
-/** Stores the result of a transaction for retries. */
+/** The encoding in which the result of a transaction is stored for retries. */
 @Deterministic
 public final class TxnResultType implements ResultType<TxnResult> {
     /** A {@link TxnResult} whose rows are a list, so that it can be decoded. */

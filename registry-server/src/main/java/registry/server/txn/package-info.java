@@ -1,4 +1,4 @@
-/** Transactions: steps over keys, nodes, instances and checks, all or none. */
+/** Atomic transactions on keys, nodes, service instances and checks. */
 @NullMarked
 package registry.server.txn;
 

@@ -158,7 +158,7 @@ final class AclReplicatorTest {
         deleteToken(there, made);
         await().until(() -> !mayRead(made.path("SecretID").asText()));
         assertThatThrownBy(() -> here.write("PUT /v1/acl/bootstrap", "", Map.of()))
-                .hasMessage("the first token is created in datacenter dc0");
+                .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
     }
 
     @Test
@@ -166,7 +166,8 @@ final class AclReplicatorTest {
         here.server.follow(new PrimaryDatacenter("dc0", line, () -> "made up"));
         await().until(() ->
                 status().lastErrorMessage()
-                        .equals("acl.tokens.replication is refused: ACL not found"));
+                        .equals(
+                                "the primary datacenter denied acl.tokens.replication: ACL not found"));
     }
 
     /** Consul lets the first request with any secret do everything. */
@@ -181,7 +182,7 @@ final class AclReplicatorTest {
         assertThat(mayRead("made up")).isFalse();
         assertThat(mayRead(known.path("SecretID").asText())).isTrue();
         assertThatThrownBy(() -> createToken(here, ROOT, "app", false))
-                .hasMessage("tokens, policies and roles are changed in datacenter dc0: cut");
+                .hasMessage("failed to forward ACL write to primary datacenter dc0: cut");
         JsonNode local = createToken(here, ROOT, "app", true);
         assertThat(mayRead(local.path("SecretID").asText())).isTrue();
         deleteToken(here, local);
@@ -203,8 +204,8 @@ final class AclReplicatorTest {
         await().until(() -> status().conflicts().size() == 2);
         assertThat(status().conflicts())
                 .containsExactly(
-                        "policy \"app\": this datacenter has another one",
-                        "token %s \"app\": a policy or role of it is not copied"
+                        "policy \"app\": conflicts with a local object",
+                        "token %s \"app\": one of its policies or roles was not replicated"
                                 .formatted(token.path("AccessorID").asText()));
         assertThat(mayRead(mine.path("SecretID").asText())).isTrue();
         assertThat(mayRead(secret)).isFalse();
@@ -234,7 +235,7 @@ final class AclReplicatorTest {
         Files.writeString(reset, refusal.replaceAll("\\D", ""));
         there.write("PUT /v1/acl/bootstrap", "", Map.of());
         deleteToken(there, token);
-        await().until(() -> status().lastErrorMessage().contains("founded anew"));
+        await().until(() -> status().lastErrorMessage().contains("was recreated"));
         assertThat(mayRead(secret)).isTrue();
 
         assertThat(write(here, ROOT, "PUT /v1/acl/replication", "", "").asBoolean()).isTrue();
