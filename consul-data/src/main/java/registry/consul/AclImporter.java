@@ -42,14 +42,15 @@ final class AclImporter {
             case ACL_TOKEN -> rows(type, request.path("Tokens"));
             case ACL_POLICY -> rows(type, request.path("Policies"));
             case ACL_ROLE -> rows(type, request.path("Roles"));
-            case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(texts(request.path("TokenIDs")));
+            case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(strings(request.path("TokenIDs")));
             case ACL_POLICY_DELETE ->
-                    each(texts(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
-            case null, default -> each(texts(request.path("RoleIDs")), AclOp.DeleteRole::new);
+                    deleteEach(strings(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
+            case null, default ->
+                    deleteEach(strings(request.path("RoleIDs")), AclOp.DeleteRole::new);
         };
     }
 
-    private static Op<?> each(List<String> ids, Function<String, Op<?>> deletion) {
+    private static Op<?> deleteEach(List<String> ids, Function<String, Op<?>> deletion) {
         return all(ids.stream().map(deletion).toList());
     }
 
@@ -91,12 +92,12 @@ final class AclImporter {
         }
         String rules = row.path("Rules").asText("");
         if (!rules.isEmpty()) {
-            AclPolicy own = legacy(row.path("AccessorID").asText(), rules);
-            policies.addObject().put("ID", own.id());
-            ops.add(tx -> AclTables.put(tx, AclTables.POLICIES, own));
+            AclPolicy legacyPolicy = legacyPolicy(row.path("AccessorID").asText(), rules);
+            policies.addObject().put("ID", legacyPolicy.id());
+            ops.add(tx -> AclTables.put(tx, AclTables.POLICIES, legacyPolicy));
         }
-        row.put("CreateTime", time(row.path("CreateTime")));
-        row.put("ExpirationTime", time(row.path("ExpirationTime")));
+        row.put("CreateTime", decodeTime(row.path("CreateTime")));
+        row.put("ExpirationTime", decodeTime(row.path("ExpirationTime")));
         AclToken token = ConsulStructMapper.record(row, AclToken.class);
         ops.add(tx -> {
             AclTables.markBootstrapped(tx);
@@ -114,11 +115,14 @@ final class AclImporter {
             for (StoredToken row : List.copyOf(tx.table(AclTables.TOKENS).rows().values())) {
                 String expiration = row.token().expirationTime();
                 if (!expiration.isEmpty()) {
-                    long left = Duration.between(now, Instant.parse(expiration)).toMillis();
-                    if (left <= 0) {
+                    long remainingMillis =
+                            Duration.between(now, Instant.parse(expiration)).toMillis();
+                    if (remainingMillis <= 0) {
                         tx.delete(AclTables.TOKENS, AclTables.key(row.token()));
                     } else {
-                        tx.put(AclTables.TOKENS, new StoredToken(row.token(), tx.time() + left));
+                        tx.put(
+                                AclTables.TOKENS,
+                                new StoredToken(row.token(), tx.time() + remainingMillis));
                     }
                 }
             }
@@ -130,7 +134,7 @@ final class AclImporter {
      * Converts the rules of a legacy token to a policy. Before Consul 1.4, a token had its own
      * rules, and every rule matched a prefix.
      */
-    private static AclPolicy legacy(String accessorId, String rules) throws IOException {
+    private static AclPolicy legacyPolicy(String accessorId, String rules) throws IOException {
         String name = "legacy-" + accessorId;
         String id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
         List<Rule> parsed;
@@ -151,7 +155,7 @@ final class AclImporter {
      * Converts Go's binary time format (version, seconds, nanoseconds, zone) to RFC 3339. Returns
      * an empty string for a missing time.
      */
-    private static String time(JsonNode value) throws IOException {
+    private static String decodeTime(JsonNode value) throws IOException {
         byte[] bytes = value.isNull() || value.isMissingNode() ? null : value.binaryValue();
         if (bytes == null || bytes.length < 13) {
             return "";
@@ -161,13 +165,13 @@ final class AclImporter {
     }
 
     /** Converts an RFC 3339 time to Go's binary time format, in UTC. */
-    static byte[] binary(String time) {
+    static byte[] encodeTime(String time) {
         Instant instant = Instant.parse(time);
         return ByteArrays.of(
                 (byte) 1, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
     }
 
-    private static List<String> texts(JsonNode list) throws JsonProcessingException {
+    private static List<String> strings(JsonNode list) throws JsonProcessingException {
         var texts = new ArrayList<String>();
         for (JsonNode each : list) {
             texts.add(ConsulStructMapper.record(each, String.class));

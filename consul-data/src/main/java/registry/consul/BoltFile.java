@@ -37,7 +37,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     static BoltFile open(Path path) throws IOException {
         FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
         try {
-            return new BoltFile(file, path, newest(file, path));
+            return new BoltFile(file, path, readNewestMeta(file, path));
         } catch (IOException | RuntimeException e) {
             file.close();
             throw e;
@@ -48,12 +48,15 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
      * Returns the valid meta page with the highest transaction ID. BoltDB writes the two meta pages
      * alternately.
      */
-    private static Meta newest(FileChannel file, Path path) throws IOException {
+    private static Meta readNewestMeta(FileChannel file, Path path) throws IOException {
         Meta newest = null;
         // The first page records the page size, but it may be corrupt. Try the second page at each
         // common page size.
-        for (long at : new long[] {0, 1 << 12, 1 << 13, 1 << 14, 1 << 16}) {
-            Meta meta = at + PAGE_HEADER + META_BYTES > file.size() ? null : meta(file, path, at);
+        for (long offset : new long[] {0, 1 << 12, 1 << 13, 1 << 14, 1 << 16}) {
+            Meta meta =
+                    offset + PAGE_HEADER + META_BYTES > file.size()
+                            ? null
+                            : readMeta(file, path, offset);
             if (meta != null && (newest == null || meta.transaction > newest.transaction)) {
                 newest = meta;
             }
@@ -64,8 +67,9 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         return newest;
     }
 
-    private static @Nullable Meta meta(FileChannel file, Path path, long at) throws IOException {
-        ByteBuffer in = read(file, path, at + PAGE_HEADER, META_BYTES);
+    private static @Nullable Meta readMeta(FileChannel file, Path path, long offset)
+            throws IOException {
+        ByteBuffer in = read(file, path, offset + PAGE_HEADER, META_BYTES);
         if (in.getInt(0) != MAGIC || in.getInt(4) != VERSION) {
             return null;
         }
@@ -83,7 +87,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
      * Visits the keys and values of a bucket in byte order. Does nothing if the bucket does not
      * exist.
      */
-    void each(String bucket, IOBiConsumer<byte[], byte[]> visitor) throws IOException {
+    void forEach(String bucket, IOBiConsumer<byte[], byte[]> visitor) throws IOException {
         byte[] name = bucket.getBytes(StandardCharsets.UTF_8);
         var seen = new HashSet<Long>();
         walk(
@@ -105,30 +109,30 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
                 });
     }
 
-    private interface Elements {
+    private interface ElementVisitor {
         void element(byte[] key, byte[] value, boolean isBucket) throws IOException;
     }
 
-    private void walk(ByteBuffer page, Set<Long> seen, Elements elements) throws IOException {
+    private void walk(ByteBuffer page, Set<Long> seen, ElementVisitor elements) throws IOException {
         int flags = page.getShort(8);
         int count = Short.toUnsignedInt(page.getShort(10));
         try {
             for (int i = 0; i < count; i++) {
-                int at = PAGE_HEADER + i * ELEMENT;
+                int offset = PAGE_HEADER + i * ELEMENT;
                 if (flags == BRANCH) {
-                    long child = page.getLong(at + 8);
+                    long child = page.getLong(offset + 8);
                     if (!seen.add(child)) {
                         throw new IOException(
                                 path + " is corrupt: page " + child + " is referenced twice");
                     }
                     walk(page(child), seen, elements);
                 } else if (flags == LEAF) {
-                    int from = at + page.getInt(at + 4);
-                    int keyBytes = page.getInt(at + 8);
+                    int from = offset + page.getInt(offset + 4);
+                    int keyBytes = page.getInt(offset + 8);
                     elements.element(
                             bytes(page, from, keyBytes),
-                            bytes(page, from + keyBytes, page.getInt(at + 12)),
-                            page.getInt(at) == BUCKET);
+                            bytes(page, from + keyBytes, page.getInt(offset + 12)),
+                            page.getInt(offset) == BUCKET);
                 } else {
                     throw new IOException(path + " is corrupt: unexpected page type " + flags);
                 }
@@ -147,23 +151,23 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
 
     /** Reads a page and its overflow pages. */
     private ByteBuffer page(long id) throws IOException {
-        long at = id * meta.pageSize;
-        long overflow = Integer.toUnsignedLong(read(file, path, at, PAGE_HEADER).getInt(12));
+        long offset = id * meta.pageSize;
+        long overflow = Integer.toUnsignedLong(read(file, path, offset, PAGE_HEADER).getInt(12));
         long length = (overflow + 1) * meta.pageSize;
         if (length > MAX_PAGE_BYTES) {
             throw new IOException(path + " is corrupt: a page has " + length + " bytes");
         }
-        return read(file, path, at, (int) length);
+        return read(file, path, offset, (int) length);
     }
 
-    private static ByteBuffer read(FileChannel file, Path path, long at, int length)
+    private static ByteBuffer read(FileChannel file, Path path, long offset, int length)
             throws IOException {
-        if (at < 0 || at + length > file.size()) {
+        if (offset < 0 || offset + length > file.size()) {
             throw new EOFException(path + " is truncated");
         }
         ByteBuffer buffer = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
         while (buffer.hasRemaining()) {
-            if (file.read(buffer, at + buffer.position()) < 0) {
+            if (file.read(buffer, offset + buffer.position()) < 0) {
                 throw new EOFException(path + " is truncated");
             }
         }

@@ -32,7 +32,7 @@ public record ConsulAgentStateReader(
     private static final String SERVICES = "services";
     private static final String CHECKS = "checks";
 
-    public static boolean areIn(Path dataDir) {
+    public static boolean existsIn(Path dataDir) {
         return Stream.of(NODE_ID, SERVICES, CHECKS)
                 .anyMatch(name -> Files.exists(dataDir.resolve(name)));
     }
@@ -144,7 +144,7 @@ public record ConsulAgentStateReader(
                 .put("Token", text(file, "Token"));
     }
 
-    private static String text(JsonNode object, String member) {
-        return object.path(member).asText("");
+    private static String text(JsonNode object, String field) {
+        return object.path(field).asText("");
     }
 }

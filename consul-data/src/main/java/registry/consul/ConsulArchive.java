@@ -29,13 +29,13 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     static final String STATE = "state.bin";
     static final String SUMS = "SHA256SUMS";
 
-    private static final int MAX_META = 1 << 20;
+    private static final int MAX_SMALL_FILE_BYTES = 1 << 20;
 
     /**
      * Returns whether the file is a gzipped tar file. The registry's own snapshots have another
      * format.
      */
-    static boolean isOne(Path file) throws IOException {
+    static boolean isArchive(Path file) throws IOException {
         try (InputStream in = unzip(file)) {
             byte[] header = in.readNBytes(TarConstants.DEFAULT_RCDSIZE);
             return TarArchiveInputStream.matches(header, header.length);
@@ -47,7 +47,7 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     /** Reads the whole archive and verifies its checksums. */
     static ConsulArchive verify(Path file) throws IOException {
         Map<String, String> sums = new HashMap<>();
-        Map<String, byte[]> small = new HashMap<>();
+        Map<String, byte[]> smallFiles = new HashMap<>();
         long stateBytes = 0;
         try (InputStream in = unzip(file)) {
             var tar = new TarArchiveInputStream(in);
@@ -57,7 +57,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
                     MessageDigest digest = Sha256.newDigest();
                     var content = new DigestInputStream(tar, digest);
                     switch (name) {
-                        case META, SUMS -> small.put(name, small(content, name, entry.getSize()));
+                        case META, SUMS ->
+                                smallFiles.put(name, readSmallFile(content, name, entry.getSize()));
                         case STATE ->
                                 stateBytes = content.transferTo(OutputStream.nullOutputStream());
                         default ->
@@ -77,8 +78,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
         } catch (ZipException e) {
             throw new IOException("the Consul snapshot is corrupt: " + e.getMessage(), e);
         }
-        compare(new String(required(small, SUMS), StandardCharsets.UTF_8), sums);
-        return new ConsulArchive(file, SnapshotMeta.of(required(small, META)), stateBytes);
+        verifyChecksums(new String(required(smallFiles, SUMS), StandardCharsets.UTF_8), sums);
+        return new ConsulArchive(file, SnapshotMeta.of(required(smallFiles, META)), stateBytes);
     }
 
     private static <T> T required(Map<String, T> found, String name) throws IOException {
@@ -89,8 +90,9 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
         return value;
     }
 
-    private static byte[] small(InputStream content, String name, long size) throws IOException {
-        if (size > MAX_META) {
+    private static byte[] readSmallFile(InputStream content, String name, long size)
+            throws IOException {
+        if (size > MAX_SMALL_FILE_BYTES) {
             throw new IOException("not a Consul snapshot: %s is too large".formatted(name));
         }
         return content.readAllBytes();
@@ -100,7 +102,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
      * Compares the computed checksums with those in {@code SHA256SUMS}, which has one {@code HEX
      * NAME} line per file.
      */
-    private static void compare(String expected, Map<String, String> sums) throws IOException {
+    private static void verifyChecksums(String expected, Map<String, String> sums)
+            throws IOException {
         Map<String, String> listed = new HashMap<>();
         expected.lines()
                 .map(line -> line.strip().split("\\s+", 2))

@@ -32,7 +32,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     private record Snapshot(Path directory, SnapshotMeta meta) {}
 
     /** Returns whether the directory contains the Raft state of a Consul server. */
-    static boolean isOne(Path directory) {
+    static boolean isServerDataDir(Path directory) {
         Path raft = directory.resolve("raft");
         return Stream.of("raft.db", "snapshots", "wal")
                 .anyMatch(name -> Files.exists(raft.resolve(name)));
@@ -56,9 +56,9 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
                                     .formatted(wal)
                             : "missing Raft log " + logFile);
         }
-        Snapshot snapshot = newestGood(raft.resolve("snapshots"));
+        Snapshot snapshot = newestValidSnapshot(raft.resolve("snapshots"));
         SnapshotMeta meta = snapshot == null ? SnapshotMeta.NONE : snapshot.meta;
-        RaftEntry last = last(logFile);
+        RaftEntry last = lastEntry(logFile);
         if (last != null && last.index() > meta.index()) {
             meta =
                     new SnapshotMeta(
@@ -67,10 +67,10 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         return new ConsulDataDir(logFile, snapshot, meta);
     }
 
-    private static @Nullable RaftEntry last(Path logFile) throws IOException {
+    private static @Nullable RaftEntry lastEntry(Path logFile) throws IOException {
         try (var db = BoltFile.open(logFile)) {
             var last = new ByteArrayOutputStream();
-            db.each(
+            db.forEach(
                     "logs",
                     (key, value) -> {
                         last.reset();
@@ -80,7 +80,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         }
     }
 
-    private static @Nullable Snapshot newestGood(Path directory) throws IOException {
+    private static @Nullable Snapshot newestValidSnapshot(Path directory) throws IOException {
         List<Snapshot> all = new ArrayList<>();
         if (Files.isDirectory(directory)) {
             try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
@@ -94,7 +94,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         }
         all.sort(Comparator.comparingLong((Snapshot each) -> each.meta.index()).reversed());
         for (Snapshot each : all) {
-            if (isGood(each)) {
+            if (isValid(each)) {
                 return each;
             }
             log.error("skipping corrupt Consul snapshot: path={}", each.directory);
@@ -102,7 +102,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         return null;
     }
 
-    private static boolean isGood(Snapshot snapshot) throws IOException {
+    private static boolean isValid(Snapshot snapshot) throws IOException {
         String expected = snapshot.meta.json().path("CRC").asText();
         Path state = snapshot.directory.resolve(ConsulArchive.STATE);
         if (!Files.exists(state)) {
@@ -132,9 +132,9 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     @Override
     public void log(IOBiConsumer<Long, byte[]> commands) throws IOException {
         var next = new long[] {snapshot == null ? 1 : snapshot.meta.index() + 1};
-        Map<Long, ByteArrayOutputStream> begun = new HashMap<>();
+        Map<Long, ByteArrayOutputStream> partialCommands = new HashMap<>();
         try (var db = BoltFile.open(logFile)) {
-            db.each(
+            db.forEach(
                     "logs",
                     (key, value) -> {
                         if (key.length != Long.BYTES) {
@@ -153,7 +153,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
                         next[0]++;
                         RaftEntry entry = RaftEntry.of(value);
                         if (entry.type() == RaftEntry.COMMAND && entry.data().length > 0) {
-                            command(entry, begun, commands);
+                            command(entry, partialCommands, commands);
                         }
                     });
         } catch (UncheckedIOException e) {
@@ -164,7 +164,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     /** Passes a command to the visitor, reassembling it first if it spans several entries. */
     private static void command(
             RaftEntry entry,
-            Map<Long, ByteArrayOutputStream> begun,
+            Map<Long, ByteArrayOutputStream> partialCommands,
             IOBiConsumer<Long, byte[]> commands)
             throws IOException {
         RaftEntry.Chunk chunk = entry.chunk();
@@ -173,9 +173,9 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
             return;
         }
         if (chunk.part() == 0) {
-            begun.put(chunk.command(), new ByteArrayOutputStream());
+            partialCommands.put(chunk.command(), new ByteArrayOutputStream());
         }
-        ByteArrayOutputStream parts = begun.get(chunk.command());
+        ByteArrayOutputStream parts = partialCommands.get(chunk.command());
         if (parts == null) {
             log.error(
                     "skipping Consul command whose first chunks precede the snapshot: index={}",
@@ -184,7 +184,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         }
         parts.writeBytes(entry.data());
         if (chunk.part() == chunk.parts() - 1) {
-            begun.remove(chunk.command());
+            partialCommands.remove(chunk.command());
             commands.accept(entry.index(), parts.toByteArray());
         }
     }

@@ -143,7 +143,7 @@ public final class ConsulExport {
     private static void pack(MessagePacker out, @Nullable Object value) throws IOException {
         switch (value) {
             case null -> out.packNil();
-            case Boolean truth -> out.packBoolean(truth);
+            case Boolean flag -> out.packBoolean(flag);
             case BigInteger number -> out.packBigInteger(number);
             case Double number -> out.packDouble(number);
             case Number number -> out.packLong(number.longValue());

@@ -51,7 +51,9 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
      * Returns whether the path is a Consul snapshot archive or a Consul server's data directory.
      */
     static boolean isAt(Path path) throws IOException {
-        return Files.isDirectory(path) ? ConsulDataDir.isOne(path) : ConsulArchive.isOne(path);
+        return Files.isDirectory(path)
+                ? ConsulDataDir.isServerDataDir(path)
+                : ConsulArchive.isArchive(path);
     }
 
     /**
@@ -105,15 +107,15 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
      * @throws IOException if the data is unreadable or too large for the heap
      */
     default Imported convert(String datacenter) throws IOException {
-        refuseWithoutMemory(bytes(), Runtime.getRuntime().maxMemory());
-        var left = new TreeMap<String, Integer>();
+        requireEnoughHeap(bytes(), Runtime.getRuntime().maxMemory());
+        var skipped = new TreeMap<String, Integer>();
         SnapshotMeta meta = meta();
-        var imported = new SnapshotImporter(Math.max(1, meta.index()), datacenter, left);
+        var imported = new SnapshotImporter(Math.max(1, meta.index()), datacenter, skipped);
         rows((type, value, bytes) -> imported.add(type, value));
         State start = imported.state();
         var replay =
                 new RaftLogReplayer(
-                        Fsm.after(start, start.index(), start.time(), imported.tokens()), left);
+                        Fsm.after(start, start.index(), start.time(), imported.tokens()), skipped);
         log(replay);
         State state = replay.state();
         Set<String> agents = new HashSet<>();
@@ -136,13 +138,13 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                         FeatureLevels.usedByRows(state),
                         state.tables(),
                         indexes),
-                new ImportReport(taken(state, agents.size()), left));
+                new ImportReport(countImported(state, agents.size()), skipped));
     }
 
     /**
      * Rejects a state that is too large, because running out of memory would terminate the process.
      */
-    static void refuseWithoutMemory(long bytes, long heap) throws IOException {
+    static void requireEnoughHeap(long bytes, long heap) throws IOException {
         if (bytes > heap / 2) {
             throw new IOException(
                     ("the state is %d MiB, which is too large for a heap of %d MiB: start "
@@ -151,17 +153,17 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         }
     }
 
-    private static TreeMap<String, Integer> taken(State state, int agents) {
-        var taken = new TreeMap<String, Integer>();
+    private static TreeMap<String, Integer> countImported(State state, int agents) {
+        var counts = new TreeMap<String, Integer>();
         int nodes = state.table(CatalogTable.NODES).rows().size();
-        taken.put("keys", state.table(KvTable.PAIRS).rows().size());
-        taken.put("nodes without an agent", nodes - agents);
-        taken.put("nodes whose agents have not joined yet", agents);
-        taken.put("prepared queries", state.table(QueryTable.QUERIES).rows().size());
-        taken.put("services", state.table(CatalogTable.INSTANCES).rows().size());
-        taken.put("sessions", state.table(SessionTable.SESSIONS).rows().size());
-        taken.put("tokens", state.table(AclTables.TOKENS).rows().size());
-        taken.values().removeIf(number -> number == 0);
-        return taken;
+        counts.put("keys", state.table(KvTable.PAIRS).rows().size());
+        counts.put("nodes without an agent", nodes - agents);
+        counts.put("nodes whose agents have not joined yet", agents);
+        counts.put("prepared queries", state.table(QueryTable.QUERIES).rows().size());
+        counts.put("services", state.table(CatalogTable.INSTANCES).rows().size());
+        counts.put("sessions", state.table(SessionTable.SESSIONS).rows().size());
+        counts.put("tokens", state.table(AclTables.TOKENS).rows().size());
+        counts.values().removeIf(number -> number == 0);
+        return counts;
     }
 }

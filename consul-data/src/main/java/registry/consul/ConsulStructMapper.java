@@ -23,7 +23,7 @@ final class ConsulStructMapper {
     static <T> T record(JsonNode value, Class<T> type) throws JsonProcessingException {
         for (JsonNode definition : value.findValues("Definition")) {
             // Keep only the fields of a check definition that are set.
-            definition.properties().removeIf(member -> Json.isZero(member.getValue()));
+            definition.properties().removeIf(field -> Json.isZero(field.getValue()));
         }
         T record = Json.mapper().treeToValue(value, type);
         if (record == null) {

@@ -9,21 +9,21 @@ import java.util.stream.Collectors;
  * @param imported the number of imported objects, by kind
  * @param skipped the number of skipped objects, by kind
  */
-public record ImportReport(Map<String, Integer> taken, Map<String, Integer> left) {
+public record ImportReport(Map<String, Integer> imported, Map<String, Integer> skipped) {
     /** Returns one line for the imported objects and, if any were skipped, one line for those. */
     public String text() {
-        String text = "Imported from Consul: " + list(taken);
-        return left.isEmpty() ? text : text + "\nSkipped: " + list(left);
+        String text = "Imported from Consul: " + list(imported);
+        return skipped.isEmpty() ? text : text + "\nSkipped: " + list(skipped);
     }
 
-    static void count(Map<String, Integer> numbers, String name) {
-        numbers.merge(name, 1, Integer::sum);
+    static void count(Map<String, Integer> counts, String name) {
+        counts.merge(name, 1, Integer::sum);
     }
 
-    private static String list(Map<String, Integer> numbers) {
-        return numbers.isEmpty()
+    private static String list(Map<String, Integer> counts) {
+        return counts.isEmpty()
                 ? "nothing"
-                : numbers.entrySet().stream()
+                : counts.entrySet().stream()
                         .map(each -> each.getKey() + ": " + each.getValue())
                         .collect(Collectors.joining(", "));
     }

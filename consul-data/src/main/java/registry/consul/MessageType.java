@@ -70,11 +70,11 @@ enum MessageType {
     }
 
     /** Counts a row or command that is not imported. */
-    static void leave(int number, Map<String, Integer> left) {
+    static void countSkipped(int number, Map<String, Integer> skipped) {
         MessageType type = of(number);
         String rows = type == null ? "rows of type " + title(number) : type.rows;
         if (!rows.isEmpty()) {
-            ImportReport.count(left, rows);
+            ImportReport.count(skipped, rows);
         }
     }
 }

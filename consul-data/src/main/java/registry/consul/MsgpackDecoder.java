@@ -28,11 +28,12 @@ final class MsgpackDecoder {
      * @param isKvEntry whether the value is a key-value entry. The value of a {@code DirEnt} field
      *     always is one.
      */
-    static JsonNode read(MessageUnpacker in, boolean entry) throws IOException {
-        return read(in, entry, 0);
+    static JsonNode read(MessageUnpacker in, boolean isKvEntry) throws IOException {
+        return read(in, isKvEntry, 0);
     }
 
-    private static JsonNode read(MessageUnpacker in, boolean entry, int depth) throws IOException {
+    private static JsonNode read(MessageUnpacker in, boolean isKvEntry, int depth)
+            throws IOException {
         if (depth > MAX_DEPTH) {
             throw new IOException("a value is nested more than " + MAX_DEPTH + " levels deep");
         }
@@ -51,12 +52,12 @@ final class MsgpackDecoder {
             case STRING, BINARY -> text(bytes(in));
             case ARRAY -> {
                 var list = JSON.arrayNode();
-                for (int left = in.unpackArrayHeader(); left > 0; left--) {
+                for (int remaining = in.unpackArrayHeader(); remaining > 0; remaining--) {
                     list.add(read(in, false, depth + 1));
                 }
                 yield list;
             }
-            case MAP -> map(in, entry, depth);
+            case MAP -> map(in, isKvEntry, depth);
             case EXTENSION -> {
                 ExtensionTypeHeader header = in.unpackExtensionTypeHeader();
                 yield JSON.binaryNode(in.readPayload(bounded(header.getLength())));
@@ -64,12 +65,13 @@ final class MsgpackDecoder {
         };
     }
 
-    private static ObjectNode map(MessageUnpacker in, boolean entry, int depth) throws IOException {
+    private static ObjectNode map(MessageUnpacker in, boolean isKvEntry, int depth)
+            throws IOException {
         ObjectNode map = JSON.objectNode();
-        for (int left = in.unpackMapHeader(); left > 0; left--) {
+        for (int remaining = in.unpackMapHeader(); remaining > 0; remaining--) {
             String name = new String(bytes(in), StandardCharsets.UTF_8);
             boolean value =
-                    entry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
+                    isKvEntry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
             map.set(
                     name,
                     value

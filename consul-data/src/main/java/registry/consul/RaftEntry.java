@@ -28,16 +28,16 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
         /** Parses a protobuf message whose first three fields are integers. */
         static Chunk of(byte[] extensions) throws IOException {
             var in = CodedInputStream.newInstance(extensions);
-            var members = new long[4];
+            var fields = new long[4];
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-                int member = tag >>> 3;
-                if (member < members.length && (tag & 7) == 0) {
-                    members[member] = in.readUInt64();
+                int fieldNumber = tag >>> 3;
+                if (fieldNumber < fields.length && (tag & 7) == 0) {
+                    fields[fieldNumber] = in.readUInt64();
                 } else {
                     in.skipField(tag);
                 }
             }
-            return new Chunk(members[1], members[2], members[3]);
+            return new Chunk(fields[1], fields[2], fields[3]);
         }
     }
 

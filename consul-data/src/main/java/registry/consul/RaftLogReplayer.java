@@ -32,7 +32,7 @@ import registry.server.txn.TxnOp;
 /** Applies the commands of Consul's Raft log to an imported state. */
 final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     /** The flag in a type byte that allows older Consul versions to ignore the command. */
-    private static final int MAY_BE_SKIPPED = 0x80;
+    private static final int IGNORE_UNKNOWN_TYPE_FLAG = 0x80;
 
     /**
      * The simulated time between two commands. It exceeds the maximum lock-delay, so that a lock
@@ -40,17 +40,17 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
      */
     private static final long STEP_MILLIS = 61_000;
 
-    private final Map<String, Integer> left;
+    private final Map<String, Integer> skipped;
     private State state;
 
-    RaftLogReplayer(State state, Map<String, Integer> left) {
+    RaftLogReplayer(State state, Map<String, Integer> skipped) {
         this.state = state;
-        this.left = left;
+        this.skipped = skipped;
     }
 
     @Override
     public void accept(Long index, byte[] command) throws IOException {
-        int type = Byte.toUnsignedInt(command[0]) & ~MAY_BE_SKIPPED;
+        int type = Byte.toUnsignedInt(command[0]) & ~IGNORE_UNKNOWN_TYPE_FLAG;
         try {
             JsonNode request =
                     MsgpackDecoder.read(
@@ -61,7 +61,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             }
         } catch (JsonProcessingException e) {
             ImportReport.count(
-                    left,
+                    skipped,
                     "commands of type " + MessageType.title(type) + " that could not be parsed");
         } catch (MessagePackException | IllegalArgumentException | ClassCastException e) {
             // The command is not MessagePack, has an unknown verb, or has a scalar in place of a
@@ -114,7 +114,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                     ACL_ROLE_DELETE ->
                     AclImporter.command(MessageType.of(type), request);
             case null, default -> {
-                MessageType.leave(type, left);
+                MessageType.countSkipped(type, skipped);
                 yield null;
             }
         };

@@ -74,41 +74,41 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         for (Node node : state.table(CatalogTable.NODES).rows().values()) {
             node(node);
         }
-        for (SessionRow live : state.table(SessionTable.SESSIONS).rows().values()) {
-            sink.accept(MessageType.SESSION, session(live.session()));
+        for (SessionRow sessionRow : state.table(SessionTable.SESSIONS).rows().values()) {
+            sink.accept(MessageType.SESSION, session(sessionRow.session()));
         }
         for (KvPair pair : state.table(KvTable.PAIRS).rows().values()) {
             sink.accept(MessageType.KVS, entry(pair));
         }
-        for (Tombstone grave : state.table(KvTable.TOMBSTONES).rows().values()) {
-            var pair = new KvPair(0, grave.key(), 0, null, null, 0, grave.index());
+        for (Tombstone tombstone : state.table(KvTable.TOMBSTONES).rows().values()) {
+            var pair = new KvPair(0, tombstone.key(), 0, null, null, 0, tombstone.index());
             sink.accept(MessageType.TOMBSTONE, entry(pair));
         }
         for (PreparedQuery query : state.table(QueryTable.QUERIES).rows().values()) {
-            sink.accept(MessageType.PREPARED_QUERY, members(query));
+            sink.accept(MessageType.PREPARED_QUERY, fields(query));
         }
         for (AclToken token : AclTables.tokens(state)) {
             sink.accept(MessageType.ACL_TOKEN, token(token));
         }
         for (AclPolicy policy : state.table(AclTables.POLICIES).rows().values()) {
-            SortedMap<String, @Nullable Object> row = members(policy);
+            SortedMap<String, @Nullable Object> row = fields(policy);
             row.put("Datacenters", nullIfEmpty(policy.datacenters()));
             row.put("Hash", Base64.getDecoder().decode(policy.hash()));
             row.put("Syntax", 0);
             sink.accept(MessageType.ACL_POLICY, row);
         }
         for (AclRole role : state.table(AclTables.ROLES).rows().values()) {
-            sink.accept(MessageType.ACL_ROLE, granted(role, role.grants(), role.hash()));
+            sink.accept(MessageType.ACL_ROLE, tokenOrRole(role, role.grants(), role.hash()));
         }
         indexes();
     }
 
     private Object token(AclToken token) {
-        SortedMap<String, @Nullable Object> row = granted(token, token.grants(), token.hash());
+        SortedMap<String, @Nullable Object> row = tokenOrRole(token, token.grants(), token.hash());
         row.put("Roles", links(token, "Roles"));
-        row.put("CreateTime", AclImporter.binary(token.createTime()));
+        row.put("CreateTime", AclImporter.encodeTime(token.createTime()));
         String end = token.expirationTime();
-        row.put("ExpirationTime", end.isEmpty() ? null : AclImporter.binary(end));
+        row.put("ExpirationTime", end.isEmpty() ? null : AclImporter.encodeTime(end));
         row.put("ExpirationTTL", 0);
         row.put("AuthMethod", "");
         row.put("Rules", "");
@@ -120,19 +120,19 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      * Converts a token or role. Templated policies are omitted, because Consul 1.9.8 does not
      * support them.
      */
-    private SortedMap<String, @Nullable Object> granted(
+    private SortedMap<String, @Nullable Object> tokenOrRole(
             Record object, AclGrants grants, String hash) {
-        SortedMap<String, @Nullable Object> row = members(object);
+        SortedMap<String, @Nullable Object> row = fields(object);
         row.remove("Grants");
         row.put("Hash", Base64.getDecoder().decode(hash));
         row.put("Policies", links(object, "Policies"));
         row.put(
                 "NodeIdentities",
                 nullIfEmpty(
-                        grants.nodeIdentities().stream().map(SnapshotExporter::members).toList()));
+                        grants.nodeIdentities().stream().map(SnapshotExporter::fields).toList()));
         List<Object> services = new ArrayList<>();
         for (var each : grants.serviceIdentities()) {
-            var identity = members(each);
+            var identity = fields(each);
             identity.put("Datacenters", nullIfEmpty(each.datacenters()));
             services.add(identity);
         }
@@ -140,9 +140,9 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         return row;
     }
 
-    private @Nullable Object links(Object object, String member) {
+    private @Nullable Object links(Object object, String field) {
         return Json.mapper()
-                .convertValue(AclObjects.toResponseJson(state, object).get(member), Object.class);
+                .convertValue(AclObjects.toResponseJson(state, object).get(field), Object.class);
     }
 
     /** Writes one registration for the node, and one for each of its services and checks. */
@@ -187,7 +187,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      *     addresses.
      */
     private static Object service(NodeService service, boolean byAgent) {
-        SortedMap<String, @Nullable Object> row = members(service);
+        SortedMap<String, @Nullable Object> row = fields(service);
         boolean isNative = service.connect().path("Native").booleanValue();
         row.put("Connect", row("Native", isNative, "SidecarService", null));
         row.put("LocallyRegisteredAsSidecar", false);
@@ -205,22 +205,22 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     private static Object proxy(NodeService service) {
         ObjectNode proxy = PROXY.deepCopy();
         service.proxy().properties().stream()
-                .filter(member -> !member.getValue().isEmpty() || member.getValue().isValueNode())
-                .forEach(member -> proxy.set(member.getKey(), member.getValue()));
+                .filter(field -> !field.getValue().isEmpty() || field.getValue().isValueNode())
+                .forEach(field -> proxy.set(field.getKey(), field.getValue()));
         return Json.mapper().convertValue(proxy, Object.class);
     }
 
     private static Object check(HealthCheck check) {
-        SortedMap<String, @Nullable Object> row = members(check);
+        SortedMap<String, @Nullable Object> row = fields(check);
         row.keySet().removeAll(List.of("Interval", "Since", "Timeout"));
         row.put("ServiceTags", nullIfEmpty(check.serviceTags()));
-        SortedMap<String, @Nullable Object> definition = members(check.definition());
+        SortedMap<String, @Nullable Object> definition = fields(check.definition());
         definition
                 .entrySet()
-                .removeIf(member ->
-                        AFTER_1_9.contains(member.getKey())
-                                && (Boolean.FALSE.equals(member.getValue())
-                                        || "".equals(member.getValue())));
+                .removeIf(field ->
+                        AFTER_1_9.contains(field.getKey())
+                                && (Boolean.FALSE.equals(field.getValue())
+                                        || "".equals(field.getValue())));
         row.put("Definition", definition);
         return row;
     }
@@ -230,13 +230,13 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     private static Object session(Session session) {
-        SortedMap<String, @Nullable Object> row = members(session);
+        SortedMap<String, @Nullable Object> row = fields(session);
         row.put("Checks", session.nodeChecks().isEmpty() ? List.of() : null);
         return row;
     }
 
     private static Object entry(KvPair pair) {
-        SortedMap<String, @Nullable Object> row = members(pair);
+        SortedMap<String, @Nullable Object> row = fields(pair);
         row.put("Session", pair.session() == null ? "" : pair.session());
         if (pair.flags() < 0) {
             row.put("Flags", new BigInteger(Long.toUnsignedString(pair.flags())));
@@ -248,7 +248,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      * Converts a record to the fields of the equivalent Go struct. Durations become nanoseconds,
      * null strings become empty, and fields that Consul omits when empty are omitted.
      */
-    private static SortedMap<String, @Nullable Object> members(Record record) {
+    private static SortedMap<String, @Nullable Object> fields(Record record) {
         var row = new TreeMap<String, @Nullable Object>();
         for (RecordComponent component : record.getClass().getRecordComponents()) {
             try {
@@ -272,7 +272,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
 
     private static Object plain(Object value) {
         return switch (value) {
-            case Record record -> members(record);
+            case Record record -> fields(record);
             case Duration duration -> duration.toNanos();
             case List<?> list -> list.stream().map(SnapshotExporter::plain).toList();
             case Map<?, ?> map -> {
@@ -303,10 +303,10 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     /** Builds a row from alternating field names and values. */
-    private static SortedMap<String, @Nullable Object> row(@Nullable Object... members) {
+    private static SortedMap<String, @Nullable Object> row(@Nullable Object... namesAndValues) {
         var row = new TreeMap<String, @Nullable Object>();
-        for (int i = 0; i < members.length; i += 2) {
-            row.put(String.valueOf(members[i]), members[i + 1]);
+        for (int i = 0; i < namesAndValues.length; i += 2) {
+            row.put(String.valueOf(namesAndValues[i]), namesAndValues[i + 1]);
         }
         return row;
     }

@@ -37,7 +37,7 @@ final class SnapshotImporter {
     private final List<KvPair> pairs = new ArrayList<>();
     private final List<Op<?>> tokens = new ArrayList<>();
     private final Tx state;
-    private final Map<String, Integer> left;
+    private final Map<String, Integer> skipped;
 
     /**
      * Creates an importer.
@@ -45,16 +45,16 @@ final class SnapshotImporter {
      * @param datacenter the datacenter of nodes that name none
      * @param skipped the map in which skipped rows are counted
      */
-    SnapshotImporter(long index, String datacenter, Map<String, Integer> left) {
+    SnapshotImporter(long index, String datacenter, Map<String, Integer> skipped) {
         this.datacenter = datacenter;
         this.state = new Tx(State.empty(), index, 0);
-        this.left = left;
+        this.skipped = skipped;
     }
 
     /** Imports a row, or counts it as skipped. */
     void add(int type, JsonNode row) throws IOException {
         if (isForeign(row) || isForeign(row.path("Service")) || isForeign(row.path("Check"))) {
-            ImportReport.count(left, "rows of other namespaces, partitions or peers");
+            ImportReport.count(skipped, "rows of other namespaces, partitions or peers");
             return;
         }
         try {
@@ -63,9 +63,10 @@ final class SnapshotImporter {
                 case KVS -> pairs.add(ConsulStructMapper.pair(row));
                 case SESSION -> session(row);
                 case TOMBSTONE -> {
-                    KvPair grave = ConsulStructMapper.pair(row);
+                    KvPair tombstone = ConsulStructMapper.pair(row);
                     state.put(
-                            KvTable.TOMBSTONES, new Tombstone(grave.key(), grave.modifyIndex(), 0));
+                            KvTable.TOMBSTONES,
+                            new Tombstone(tombstone.key(), tombstone.modifyIndex(), 0));
                 }
                 case PREPARED_QUERY ->
                         state.put(
@@ -73,11 +74,12 @@ final class SnapshotImporter {
                                 ConsulStructMapper.record(row, PreparedQuery.class));
                 case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
                         tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
-                case null, default -> MessageType.leave(type, left);
+                case null, default -> MessageType.countSkipped(type, skipped);
             }
         } catch (JsonProcessingException e) {
             ImportReport.count(
-                    left, "rows of type " + MessageType.title(type) + " that could not be parsed");
+                    skipped,
+                    "rows of type " + MessageType.title(type) + " that could not be parsed");
         }
     }
 
@@ -87,8 +89,8 @@ final class SnapshotImporter {
                 || !row.path("PeerName").asText().isEmpty();
     }
 
-    private static boolean isDefault(JsonNode row, String member) {
-        String name = row.path(member).asText();
+    private static boolean isDefault(JsonNode row, String field) {
+        String name = row.path(field).asText();
         return name.isEmpty() || name.equals("default") || name.equals("null");
     }
 
@@ -114,7 +116,7 @@ final class SnapshotImporter {
             long grace = ConsulStructMapper.graceMillis(session);
             state.put(SessionTable.SESSIONS, new SessionRow(session, grace, grace));
         } else {
-            ImportReport.count(left, "sessions of unknown nodes");
+            ImportReport.count(skipped, "sessions of unknown nodes");
         }
     }
 
@@ -124,25 +126,25 @@ final class SnapshotImporter {
     }
 
     State state() {
-        Set<String> carried = new HashSet<>();
+        Set<String> instanceKeys = new HashSet<>();
         for (Instance instance : instances) {
-            carried.add(instance.key());
+            instanceKeys.add(instance.key());
             state.put(CatalogTable.INSTANCES, instance);
             state.bumpIndex(IndexKeys.service(instance.name()));
         }
         for (HealthCheck check : checks) {
             if (check.serviceId().isEmpty()
-                    || carried.contains(
+                    || instanceKeys.contains(
                             Keys.join(Keys.fold(check.node()), Keys.fold(check.serviceId())))) {
                 state.put(CatalogTable.CHECKS, check);
             } else {
-                ImportReport.count(left, "checks of unknown services");
+                ImportReport.count(skipped, "checks of unknown services");
             }
         }
         for (KvPair pair : pairs) {
             boolean held = pair.session() == null || sessions.contains(pair.session());
             if (!held) {
-                ImportReport.count(left, "locks of skipped sessions");
+                ImportReport.count(skipped, "locks of skipped sessions");
             }
             state.put(KvTable.PAIRS, held ? pair : pair.released(pair.modifyIndex()));
         }

@@ -25,7 +25,7 @@ final class StateFile {
      */
     static void read(InputStream stream, Visitor visitor) throws IOException {
         MessageUnpacker in = MessagePack.newDefaultUnpacker(stream);
-        long from = 0;
+        long rowOffset = 0;
         try {
             JsonNode header = MsgpackDecoder.read(in, false);
             if (!header.has("LastIndex")) {
@@ -33,18 +33,18 @@ final class StateFile {
                         "not a Consul snapshot: state.bin does not start with an index");
             }
             while (in.hasNext()) {
-                from = in.getTotalReadBytes();
+                rowOffset = in.getTotalReadBytes();
                 int type = Byte.toUnsignedInt(in.readPayload(1)[0]);
                 boolean entry =
                         type == MessageType.KVS.ordinal()
                                 || type == MessageType.TOMBSTONE.ordinal();
                 JsonNode value = MsgpackDecoder.read(in, entry);
-                visitor.row(type, value, in.getTotalReadBytes() - from);
+                visitor.row(type, value, in.getTotalReadBytes() - rowOffset);
             }
         } catch (MessageInsufficientBufferException e) {
-            throw new EOFException("state.bin is truncated in the row at byte " + from);
+            throw new EOFException("state.bin is truncated in the row at byte " + rowOffset);
         } catch (MessagePackException e) {
-            throw new IOException("the row at byte " + from + " is not valid MessagePack", e);
+            throw new IOException("the row at byte " + rowOffset + " is not valid MessagePack", e);
         }
     }
 }

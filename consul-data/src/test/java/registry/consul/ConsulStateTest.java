@@ -211,8 +211,8 @@ class ConsulStateTest {
 
     @Test
     void whatDoesNotFitIntoMemoryIsRefused() throws Exception {
-        ConsulState.refuseWithoutMemory(100L << 20, 256L << 20);
-        assertThatThrownBy(() -> ConsulState.refuseWithoutMemory(200L << 20, 256L << 20))
+        ConsulState.requireEnoughHeap(100L << 20, 256L << 20);
+        assertThatThrownBy(() -> ConsulState.requireEnoughHeap(200L << 20, 256L << 20))
                 .hasMessageEndingWith("REGISTRY_HEAP=600m");
     }
 

@@ -276,7 +276,7 @@ final class SnapshotCommands {
             throws IOException {
         Path path = existingFile(flags);
         boolean hasState = ConsulState.isAt(path);
-        if (!hasState && !ConsulAgentStateReader.areIn(path)) {
+        if (!hasState && !ConsulAgentStateReader.existsIn(path)) {
             throw new CommandException(
                     "%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
         }

@@ -60,7 +60,8 @@ public final class ConsulMigration {
     public static ConsulMigration begin(Path dataDir) throws IOException {
         Path markerFile = dataDir.resolve("consul-import");
         boolean isFirstStart = !Files.exists(dataDir.resolve("format"));
-        if (isFirstStart && (ConsulState.isAt(dataDir) || ConsulAgentStateReader.areIn(dataDir))) {
+        if (isFirstStart
+                && (ConsulState.isAt(dataDir) || ConsulAgentStateReader.existsIn(dataDir))) {
             DurableFiles.replace(markerFile, new byte[0]);
         }
         return new ConsulMigration(dataDir, markerFile, Files.exists(markerFile));

@@ -13,6 +13,6 @@ import registry.server.state.Deterministic;
  * @param done the results from {@code oldest} on, in the order in which they were applied
  */
 @Deterministic
-record CachedResults(String id, long oldest, long time, int bytes, List<Done> done) {
-    record Done(long number, int part, StoredResult result) {}
+record CachedResults(String id, long oldest, long time, int bytes, List<CompletedCommand> done) {
+    record CompletedCommand(long number, int part, StoredResult result) {}
 }

@@ -72,7 +72,7 @@ public final class DedupTable {
      * The inactivity after which a large client may be evicted. Longer than a client retries a
      * write.
      */
-    private static final long IDLE_MILLIS = 10 * 60 * 1000L;
+    private static final long IDLE_TIMEOUT_MILLIS = 10 * 60 * 1000L;
 
     private static final Comparator<CachedResults> LEAST_RECENT_FIRST =
             Comparator.comparingLong(CachedResults::time).thenComparing(CachedResults::id);
@@ -83,8 +83,8 @@ public final class DedupTable {
      * Applies a command, or replays its stored result. A new rejection is returned instead of
      * thrown, because throwing would roll back its stored outcome.
      */
-    static <R> Object apply(Tx tx, DedupOp<R> once) {
-        RequestId id = once.id();
+    static <R> Object apply(Tx tx, DedupOp<R> command) {
+        RequestId id = command.id();
         if (id.oldest() < 0
                 || id.number() < id.oldest()
                 || id.number() - id.oldest() >= RequestId.WINDOW) {
@@ -92,35 +92,35 @@ public final class DedupTable {
                     "invalid request ID: a client may have at most %d pending writes",
                     RequestId.WINDOW);
         }
-        CachedResults known = tx.get(CLIENTS, id.client());
+        CachedResults existing = tx.get(CLIENTS, id.client());
         CachedResults client =
-                known == null
+                existing == null
                         ? new CachedResults(id.client(), id.oldest(), tx.time(), 0, List.of())
-                        : known;
+                        : existing;
         if (id.number() < client.oldest()) {
             throw ApiException.rejected(
                     "stale write rejected: the client has already completed this request");
         }
-        for (CachedResults.Done done : client.done()) {
-            if (done.number() == id.number() && done.part() == once.part()) {
-                return done.result().replay(once.resultType());
+        for (CachedResults.CompletedCommand done : client.done()) {
+            if (done.number() == id.number() && done.part() == command.part()) {
+                return done.result().replay(command.resultType());
             }
         }
         Object result;
         StoredResult stored;
         try {
-            R value = once.op().apply(tx);
+            R value = command.op().apply(tx);
             result = value;
-            stored = StoredResult.of(value, once.resultType());
+            stored = StoredResult.of(value, command.resultType());
         } catch (ApiException rejection) {
             tx.undo();
             result = rejection;
             stored = StoredResult.of(rejection);
         }
-        if (known == null) {
+        if (existing == null) {
             makeRoomForClient(tx);
         }
-        CachedResults updated = with(client, once, stored, tx.time());
+        CachedResults updated = withResult(client, command, stored, tx.time());
         if (updated.bytes() > SMALL_CLIENT_BYTES && !makeRoomForBytes(tx, updated)) {
             // The exception undoes the command, so no outcome has to be stored.
             throw new ApiException(
@@ -142,12 +142,12 @@ public final class DedupTable {
                         .map(done -> done.result().error());
     }
 
-    private static CachedResults with(
-            CachedResults client, DedupOp<?> once, StoredResult result, long time) {
-        long oldest = Math.max(client.oldest(), once.id().oldest());
-        var done = new ArrayList<CachedResults.Done>(client.done().size() + 1);
+    private static CachedResults withResult(
+            CachedResults client, DedupOp<?> command, StoredResult result, long time) {
+        long oldest = Math.max(client.oldest(), command.id().oldest());
+        var done = new ArrayList<CachedResults.CompletedCommand>(client.done().size() + 1);
         int bytes = 0;
-        for (CachedResults.Done kept : client.done()) {
+        for (CachedResults.CompletedCommand kept : client.done()) {
             if (kept.number() >= oldest) {
                 done.add(kept);
                 bytes += kept.result().bytes();
@@ -155,7 +155,7 @@ public final class DedupTable {
         }
         StoredResult stored =
                 bytes + result.bytes() > MAX_CLIENT_BYTES ? result.outcomeOnly() : result;
-        done.add(new CachedResults.Done(once.id().number(), once.part(), stored));
+        done.add(new CachedResults.CompletedCommand(command.id().number(), command.part(), stored));
         return new CachedResults(client.id(), oldest, time, bytes + stored.bytes(), done);
     }
 
@@ -192,7 +192,7 @@ public final class DedupTable {
         for (int i = 0; i < large.size() && excess > 0; i++) {
             CachedResults client = large.get(i);
             excess -= client.bytes();
-            if (client.time() + IDLE_MILLIS < tx.time()) {
+            if (client.time() + IDLE_TIMEOUT_MILLIS < tx.time()) {
                 tx.delete(CLIENTS, client.id());
             } else {
                 CachedResults shrunk = outcomesOnly(client);
@@ -204,10 +204,10 @@ public final class DedupTable {
     }
 
     private static CachedResults outcomesOnly(CachedResults client) {
-        List<CachedResults.Done> done =
+        List<CachedResults.CompletedCommand> done =
                 client.done().stream()
                         .map(each ->
-                                new CachedResults.Done(
+                                new CachedResults.CompletedCommand(
                                         each.number(), each.part(), each.result().outcomeOnly()))
                         .toList();
         return new CachedResults(

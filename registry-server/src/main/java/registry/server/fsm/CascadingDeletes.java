@@ -23,7 +23,7 @@ import registry.server.state.Tx;
 final class CascadingDeletes {
     private CascadingDeletes() {}
 
-    static void follow(Tx tx) {
+    static void apply(Tx tx) {
         if (tx.table(SessionTable.SESSIONS).rows().isEmpty() && tx.deletions().isEmpty()) {
             return;
         }
@@ -31,24 +31,24 @@ final class CascadingDeletes {
             if (placed.table() == CatalogTable.CHECKS) {
                 HealthCheck check = (HealthCheck) placed.row();
                 if (check.status().equals(HealthCheck.CRITICAL)) {
-                    SessionTable.checkLost(tx, check);
+                    SessionTable.invalidateForCheck(tx, check);
                 }
             }
         }
         for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
             if (deletion.table() == CatalogTable.CHECKS) {
-                SessionTable.checkLost(tx, (HealthCheck) deletion.row());
+                SessionTable.invalidateForCheck(tx, (HealthCheck) deletion.row());
             } else if (deletion.table() == CatalogTable.NODES) {
                 String node = ((Node) deletion.row()).node();
-                SessionTable.nodeGone(tx, node);
+                SessionTable.invalidateForNode(tx, node);
                 AclTables.unbindNode(tx, node);
             }
         }
         // Read the deletions again, because the loops above may have invalidated sessions.
         for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
-            if (deletion.row() instanceof SessionRow ended) {
-                new KvChanges(tx).releaseLocks(ended.session());
-                QueryTable.sessionEnded(tx, ended.session().id());
+            if (deletion.row() instanceof SessionRow invalidated) {
+                new KvChanges(tx).releaseLocks(invalidated.session());
+                QueryTable.deleteForSession(tx, invalidated.session().id());
             }
         }
     }

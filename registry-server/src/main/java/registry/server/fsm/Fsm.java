@@ -89,7 +89,7 @@ public final class Fsm implements StateMachine {
         if (!unreadable.isEmpty()) {
             throw haltAtUnreadable(index, unreadable);
         }
-        requireRoom();
+        checkHeapLimit();
         State before = store.current();
         var tx =
                 new Tx(
@@ -98,10 +98,10 @@ public final class Fsm implements StateMachine {
                         CommandCodec.time(command),
                         CommandCodec.wallClock(command),
                         SCHEMA,
-                        CascadingDeletes::follow);
+                        CascadingDeletes::apply);
         Object result;
         try {
-            result = result(tx, command);
+            result = applyCommand(tx, command);
         } catch (UnknownFieldException e) {
             throw haltAtUnreadable(index, String.valueOf(e.getMessage()));
         }
@@ -136,24 +136,24 @@ public final class Fsm implements StateMachine {
                         time,
                         null,
                         SCHEMA,
-                        CascadingDeletes::follow);
+                        CascadingDeletes::apply);
         try {
             op.apply(tx);
             tx.settle();
             return tx.after();
-        } catch (ApiException refused) {
+        } catch (ApiException rejected) {
             return before;
         }
     }
 
-    private Object result(Tx tx, byte[] command) {
+    private Object applyCommand(Tx tx, byte[] command) {
         try {
             Object result = CommandCodec.op(command).apply(tx);
             tx.settle();
             return result;
-        } catch (ApiException refusal) {
+        } catch (ApiException rejection) {
             tx.undo();
-            return refusal;
+            return rejection;
         } catch (UnknownFieldException e) {
             throw e;
         } catch (RuntimeException e) {
@@ -193,14 +193,14 @@ public final class Fsm implements StateMachine {
 
     @Override
     public Snapshot snapshot() {
-        State kept = store.current();
-        return out -> codec.write(kept, out);
+        State state = store.current();
+        return out -> codec.write(state, out);
     }
 
     /**
      * Fails before the JVM runs out of memory, so that the operator gets advice on the heap size.
      */
-    private void requireRoom() {
+    private void checkHeapLimit() {
         if (heap.checkExceeds(heap.max() / 16 * 15)) {
             throw new OutOfMemoryError("the replicated state does not fit in the heap");
         }
@@ -216,9 +216,9 @@ public final class Fsm implements StateMachine {
         var watched =
                 new BufferedInputStream(in, 1 << 16) {
                     @Override
-                    public int read(byte[] into, int from, int length) throws IOException {
-                        requireRoom();
-                        return super.read(into, from, length);
+                    public int read(byte[] buffer, int from, int length) throws IOException {
+                        checkHeapLimit();
+                        return super.read(buffer, from, length);
                     }
                 };
         State state;
@@ -258,15 +258,15 @@ public final class Fsm implements StateMachine {
 
     /** Returns the term in which this server is the leader, or 0 if it is not the leader. */
     public long leadingTerm() {
-        Leadership now = leadership;
-        return now == null ? 0 : now.term;
+        Leadership current = leadership;
+        return current == null ? 0 : current.term;
     }
 
     /** Returns the {@link State#time} for a new command in milliseconds. */
     public long time() {
-        Leadership now = leadership;
-        return now == null
+        Leadership current = leadership;
+        return current == null
                 ? store.current().time()
-                : now.stateMillis + (nanoTime.getAsLong() - now.sinceNanos) / 1_000_000;
+                : current.stateMillis + (nanoTime.getAsLong() - current.sinceNanos) / 1_000_000;
     }
 }

@@ -60,8 +60,8 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     private static Object await(CompletableFuture<Object> applied) {
         try {
             Object result = TIMEOUT.await(applied);
-            if (result instanceof ApiException refusal) {
-                throw refusal;
+            if (result instanceof ApiException rejection) {
+                throw rejection;
             }
             return result;
         } catch (ExecutionException e) {

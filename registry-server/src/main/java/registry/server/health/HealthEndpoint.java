@@ -64,13 +64,13 @@ public final class HealthEndpoint {
                             "near"),
                     discovery(
                             "/v1/health/connect/",
-                            HealthEndpoint::inMesh,
+                            HealthEndpoint::connectInstances,
                             "filter",
                             "passing",
                             "passing-index"),
                     discovery(
                             "/v1/health/ingress/",
-                            HealthEndpoint::inMesh,
+                            HealthEndpoint::connectInstances,
                             "filter",
                             "passing",
                             "passing-index"),
@@ -85,7 +85,7 @@ public final class HealthEndpoint {
                             "limit"));
 
     private static final String ANY = "any";
-    private static final int HISTORY_LIMIT = 100;
+    private static final int DEFAULT_HISTORY_LIMIT = 100;
 
     private static ServerRoute<HealthEndpoint> discovery(
             String path,
@@ -116,15 +116,15 @@ public final class HealthEndpoint {
      * any}. An unknown state matches no check.
      */
     public ReadPlan state(ServerRequest request) {
-        String word = request.name("check state");
+        String status = request.name("check state");
         return checks(
                 request,
                 IndexKeys.CHECKS,
                 state -> {
                     Collection<HealthCheck> all = state.table(CatalogTable.CHECKS).rows().values();
-                    return word.equals(ANY)
+                    return status.equals(ANY)
                             ? all
-                            : all.stream().filter(check -> check.status().equals(word)).toList();
+                            : all.stream().filter(check -> check.status().equals(status)).toList();
                 });
     }
 
@@ -157,7 +157,7 @@ public final class HealthEndpoint {
      * Serves the Connect and ingress endpoints, which are always empty because there is no service
      * mesh.
      */
-    ReadPlan inMesh(ServerRequest request) {
+    ReadPlan connectInstances(ServerRequest request) {
         request.name("service name");
         return instances(request, CatalogEndpoint.NO_SERVICE);
     }
@@ -195,9 +195,9 @@ public final class HealthEndpoint {
     }
 
     private static boolean passingOnly(ServerRequest request) {
-        String word = request.first("passing");
+        String value = request.first("passing");
         Boolean passing =
-                word.isEmpty() ? Boolean.valueOf(request.has("passing")) : GoBool.parse(word);
+                value.isEmpty() ? Boolean.valueOf(request.has("passing")) : GoBool.parse(value);
         if (passing == null) {
             throw ApiException.badRequest("Invalid value for ?passing");
         }
@@ -234,18 +234,19 @@ public final class HealthEndpoint {
      * leader elections.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
-        Predicate<HealthChange> ofService = is(request, "service", HealthChange::serviceName);
+        Predicate<HealthChange> serviceFilter =
+                matchesParam(request, "service", HealthChange::serviceName);
         if (request.has("node-checks")) {
             Set<String> nodes = nodesOf(state, request.first("service"));
-            ofService =
-                    ofService.or(change ->
+            serviceFilter =
+                    serviceFilter.or(change ->
                             change.serviceId().isEmpty()
                                     && nodes.contains(Keys.fold(change.node())));
         }
         Predicate<HealthChange> selected =
-                ofService
-                        .and(is(request, "node", HealthChange::node))
-                        .and(is(request, "check", HealthChange::checkId));
+                serviceFilter
+                        .and(matchesParam(request, "node", HealthChange::node))
+                        .and(matchesParam(request, "check", HealthChange::checkId));
         boolean withElections = request.has("elections");
         return change ->
                 change.checkId().equals(HealthChange.LEADER_ELECTION)
@@ -265,21 +266,21 @@ public final class HealthEndpoint {
         return nodes;
     }
 
-    private static int limit(String given) {
+    private static int limit(String value) {
         try {
-            int limit = given.isEmpty() ? HISTORY_LIMIT : Integer.parseInt(given);
+            int limit = value.isEmpty() ? DEFAULT_HISTORY_LIMIT : Integer.parseInt(value);
             if (limit > 0) {
                 return limit;
             }
         } catch (NumberFormatException notANumber) {
             // Fall through to the error below.
         }
-        throw ApiException.badRequest("Invalid limit \"" + given + "\": expected a number above 0");
+        throw ApiException.badRequest("Invalid limit \"" + value + "\": expected a number above 0");
     }
 
-    private static Predicate<HealthChange> is(
-            ServerRequest request, String param, Function<HealthChange, String> of) {
-        String wanted = request.first(param);
-        return change -> wanted.isEmpty() || wanted.equalsIgnoreCase(of.apply(change));
+    private static Predicate<HealthChange> matchesParam(
+            ServerRequest request, String param, Function<HealthChange, String> field) {
+        String expected = request.first(param);
+        return change -> expected.isEmpty() || expected.equalsIgnoreCase(field.apply(change));
     }
 }

@@ -77,11 +77,11 @@ public final class UiEndpoint {
 
     private static final String EXTERNAL_SOURCE = "external-source";
 
-    private static final List<String> ALL =
+    private static final List<String> CATALOG_KEYS =
             List.of(IndexKeys.NODES, IndexKeys.SERVICES, IndexKeys.CHECKS);
 
     /** The index keys whose maximum is reported as the catalog's index. */
-    private static final List<String> PARTS =
+    private static final List<String> CATALOG_AND_HISTORY_KEYS =
             List.of(IndexKeys.NODES, IndexKeys.SERVICES, IndexKeys.CHECKS, IndexKeys.HISTORY);
 
     public record Counts(int nodes, int services, int serviceInstances, int kvEntries) {}
@@ -209,7 +209,7 @@ public final class UiEndpoint {
     private record Indexes(long catalog, long keys, long sessions) {
         static Indexes of(State state) {
             return new Indexes(
-                    PARTS.stream().mapToLong(state::index).max().orElse(0),
+                    CATALOG_AND_HISTORY_KEYS.stream().mapToLong(state::index).max().orElse(0),
                     KvTable.storeIndex(state),
                     state.index(SessionTable.SESSIONS.name()));
         }
@@ -221,15 +221,17 @@ public final class UiEndpoint {
 
     /** Serves {@code /v1/internal/ui/indexes}. */
     ReadPlan indexes(ServerRequest request) {
-        var watches = new ArrayList<>(PARTS);
+        var watches = new ArrayList<>(CATALOG_AND_HISTORY_KEYS);
         watches.add(KvTable.watchTree(""));
         watches.add(SessionTable.SESSIONS.name());
         return ReadPlan.of(
                 watches, state -> Indexes.of(state).last(), (state, _) -> Indexes.of(state));
     }
 
-    private static ReadPlan query(ReadPlan.ForCaller answer) {
+    private static ReadPlan query(ReadPlan.ForCaller query) {
         return ReadPlan.of(
-                ALL, state -> ALL.stream().mapToLong(state::index).max().orElse(0), answer);
+                CATALOG_KEYS,
+                state -> CATALOG_KEYS.stream().mapToLong(state::index).max().orElse(0),
+                query);
     }
 }

@@ -16,7 +16,7 @@ import registry.server.state.Tx;
 /** The changes that one command makes to KV pairs, locks and tombstones, and to their indexes. */
 @Deterministic
 public record KvChanges(Tx tx) {
-    private static final long MAX_DELAY_MILLIS = 60_000;
+    private static final long MAX_LOCK_DELAY_MILLIS = 60_000;
     private static final long NANOS_PER_MILLI = 1_000_000;
 
     public boolean write(KvWrite write) {
@@ -52,7 +52,7 @@ public record KvChanges(Tx tx) {
 
     private boolean lock(KvWrite write, @Nullable KvPair before) {
         String session = write.session();
-        if (session == null || !SessionTable.lives(tx, session)) {
+        if (session == null || !SessionTable.exists(tx, session)) {
             throw ApiException.rejected("invalid session \"" + session + "\"");
         }
         if (before != null && before.session() != null) {
@@ -126,7 +126,10 @@ public record KvChanges(Tx tx) {
      */
     public void releaseLocks(Session session) {
         long delay =
-                Math.clamp(Math.ceilDiv(session.lockDelay(), NANOS_PER_MILLI), 0, MAX_DELAY_MILLIS);
+                Math.clamp(
+                        Math.ceilDiv(session.lockDelay(), NANOS_PER_MILLI),
+                        0,
+                        MAX_LOCK_DELAY_MILLIS);
         var held = tx.table(KvTable.PAIRS).group(KvTable.BY_SESSION, session.id());
         for (KvPair pair : List.copyOf(held.values())) {
             if (delay > 0) {
@@ -153,17 +156,17 @@ public record KvChanges(Tx tx) {
     }
 
     int reap(long ttlMillis) {
-        List<Tombstone> old =
+        List<Tombstone> expired =
                 tx.table(KvTable.TOMBSTONES).rows().values().stream()
                         .filter(tombstone -> tombstone.time() + ttlMillis <= tx.time())
                         .toList();
-        for (Tombstone tombstone : old) {
+        for (Tombstone tombstone : expired) {
             tx.delete(KvTable.TOMBSTONES, tombstone.key());
             tx.setIndex(KvTable.REAPED, Math.max(tx.index(KvTable.REAPED), tombstone.index()));
         }
         List.copyOf(tx.table(KvTable.DELAYS).rows().values()).stream()
                 .filter(delay -> delay.isOver(tx.time()))
                 .forEach(delay -> tx.delete(KvTable.DELAYS, delay.key()));
-        return old.size();
+        return expired.size();
     }
 }

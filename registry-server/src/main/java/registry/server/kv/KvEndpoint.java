@@ -31,7 +31,7 @@ import registry.server.state.State;
  *
  * @param keyListPolicy whether prefix queries require {@code key:list} on the prefix
  */
-public record KvEndpoint(Proposer proposer, boolean listsKeys) {
+public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     private static final String PATH = "/v1/kv/";
 
     public static final ServerRoute<KvEndpoint> GET =
@@ -85,7 +85,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     }
 
     ApiResponse put(State state, Authorizer caller, ServerRequest request) {
-        refuseConflict(request, "cas", "acquire", "release");
+        rejectConflictingFlags(request, "cas", "acquire", "release");
         String key = request.name("key name");
         Verb verb = Verb.SET;
         String session = null;
@@ -107,7 +107,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     }
 
     ApiResponse delete(State state, Authorizer caller, ServerRequest request) {
-        refuseConflict(request, "recurse", "cas");
+        rejectConflictingFlags(request, "recurse", "cas");
         if (request.has("recurse")) {
             caller.requirePrefix(Permission.write(Resource.KEY, request.name()));
             return apply(request, new KvWrite(Verb.DELETE_TREE, request.name(), null, 0, 0, null));
@@ -123,12 +123,12 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
         return ApiResponse.json(request, proposer.propose(new KvOp.Write(write)));
     }
 
-    private static void refuseConflict(ServerRequest request, String... exclusive) {
+    private static void rejectConflictingFlags(ServerRequest request, String... exclusive) {
         if (Stream.of(exclusive).filter(request::has).count() > 1) {
-            var given = new UrlQuery();
-            request.params().forEach((name, values) -> given.add(name, values.getFirst()));
+            var query = new UrlQuery();
+            request.params().forEach((name, values) -> query.add(name, values.getFirst()));
             throw ApiException.badRequest(
-                    "Conflicting flags: " + given.encoded().replaceFirst("[?]", ""));
+                    "Conflicting flags: " + query.encoded().replaceFirst("[?]", ""));
         }
     }
 
@@ -156,7 +156,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     void check(State state, Authorizer caller, ServerRequest request) {
         if (!isPrefixQuery(request)) {
             caller.require(Permission.read(Resource.KEY, request.name()));
-        } else if (listsKeys) {
+        } else if (keyListPolicy) {
             caller.require(new Permission(Resource.KEY, AccessLevel.LIST, request.name()));
         }
     }
@@ -200,7 +200,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     private static ReadPlan tree(
             ServerRequest request,
             boolean mayBeEmpty,
-            Function<Collection<KvPair>, Iterable<?>> shown) {
+            Function<Collection<KvPair>, Iterable<?>> toResponse) {
         String prefix = request.name();
         return ReadPlan.of(
                 List.of(KvTable.watchTree(prefix)),
@@ -212,7 +212,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
                                     : KvTable.list(state, prefix);
                     return pairs.isEmpty() && !mayBeEmpty
                             ? ApiResponse.empty(404)
-                            : shown.apply(pairs);
+                            : toResponse.apply(pairs);
                 });
     }
 
@@ -228,13 +228,13 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
             var last = new AtomicReference<String>();
             // Keys are sorted, so duplicates are adjacent after truncation.
             return pairs.stream()
-                    .map(pair -> cut(pair.key(), separator, from))
+                    .map(pair -> truncateAfterSeparator(pair.key(), separator, from))
                     .filter(name -> !name.equals(last.getAndSet(name)))
                     .iterator();
         };
     }
 
-    private static String cut(String key, String separator, int from) {
+    private static String truncateAfterSeparator(String key, String separator, int from) {
         int end = separator.isEmpty() ? -1 : key.indexOf(separator, from);
         return end < 0 ? key : key.substring(0, end + separator.length());
     }

@@ -24,16 +24,16 @@ public final class KvTable {
     public static final TableDef<KvPair> PAIRS =
             TableDef.of("kvs", KvPair.class, KvPair::key, List.of(BY_SESSION))
                     .orderedBy(Keys.BYTES)
-                    .carriedBy(KvTable::carry, "kvs");
+                    .carriedBy(KvTable::restorePair, "kvs");
 
     public static final TableDef<Tombstone> TOMBSTONES =
             TableDef.of("tombstones", Tombstone.class, Tombstone::key, List.of())
                     .carriedBy(
-                            (tombstone, here, into) ->
+                            (tombstone, current, offset) ->
                                     new Tombstone(
                                             tombstone.key(),
-                                            into.index(),
-                                            tombstone.time() + into.timeShift()),
+                                            offset.index(),
+                                            tombstone.time() + offset.timeShift()),
                             "tombstones",
                             REAPED);
 
@@ -44,44 +44,45 @@ public final class KvTable {
 
     public static final TableDef<LockDelay> DELAYS =
             TableDef.of("lock-delays", LockDelay.class, LockDelay::key, List.of(BY_PHASE))
-                    .carriedBy(KvTable::carryDelay);
+                    .carriedBy(KvTable::restoreDelay);
 
     private KvTable() {}
 
     /** Merges a restored lock-delay with the existing one, so that neither is shortened. */
-    private static LockDelay carryDelay(
-            LockDelay restored, @Nullable LockDelay existing, TableDef.RestoreOffset into) {
+    private static LockDelay restoreDelay(
+            LockDelay restored, @Nullable LockDelay existing, TableDef.RestoreOffset offset) {
         LockDelay other = existing == null ? restored : existing;
         return new LockDelay(
                 restored.key(),
                 Math.max(
-                        restored.until() + into.timeShift(),
+                        restored.until() + offset.timeShift(),
                         existing == null ? 0 : existing.until()),
                 Math.max(restored.durationMillis(), other.durationMillis()),
-                restored.isPending() || other.isPending() ? into.index() : 0);
+                restored.isPending() || other.isPending() ? offset.index() : 0);
     }
 
     /**
      * Adapts a restored pair so that its lock index never decreases. A lock whose holder differs
      * from the one before the restore counts as acquired again.
      */
-    private static KvPair carry(KvPair pair, @Nullable KvPair here, TableDef.RestoreOffset into) {
-        long locks = pair.lockIndex();
-        if (here != null && here.lockIndex() >= locks) {
-            boolean taken =
+    private static KvPair restorePair(
+            KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {
+        long lockIndex = pair.lockIndex();
+        if (current != null && current.lockIndex() >= lockIndex) {
+            boolean reacquired =
                     pair.session() != null
-                            && !(pair.session().equals(here.session())
-                                    && here.lockIndex() == locks);
-            locks = here.lockIndex() + (taken ? 1 : 0);
+                            && !(pair.session().equals(current.session())
+                                    && current.lockIndex() == lockIndex);
+            lockIndex = current.lockIndex() + (reacquired ? 1 : 0);
         }
         return new KvPair(
-                locks,
+                lockIndex,
                 pair.key(),
                 pair.flags(),
                 pair.value(),
                 pair.session(),
                 pair.createIndex(),
-                into.index());
+                offset.index());
     }
 
     static String watchKey(String key) {

@@ -14,14 +14,14 @@ public record ClusterMembers(Consensus consensus) {
      * cluster is not foreign, because it is about to switch to this cluster.
      */
     public boolean isForeign(MembershipView.Peer member) {
-        String own = consensus.clusterId();
-        String theirs = member.clusterId();
-        if (own.isEmpty() || theirs.isEmpty() || theirs.equals(own)) {
+        String localId = consensus.clusterId();
+        String memberId = member.clusterId();
+        if (localId.isEmpty() || memberId.isEmpty() || memberId.equals(localId)) {
             return false;
         }
         return member.server()
                 || consensus.predecessors().stream()
-                        .noneMatch(predecessor -> predecessor.clusterId().equals(theirs));
+                        .noneMatch(predecessor -> predecessor.clusterId().equals(memberId));
     }
 
     /** Returns the live members of other clusters. */

@@ -19,14 +19,14 @@ import registry.server.feature.LeaderTask;
 public final class LeaderLoop implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(LeaderLoop.class);
-    private static final Duration RETRY = Duration.ofSeconds(1);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /** How long {@link #close} waits for a running task before interrupting it. */
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
+    private static final Duration SHUTDOWN_TIMEOUT = Duration.ofSeconds(1);
 
     private final LongSupplier leadingTerm;
     private final Semaphore signals;
-    private final List<LeaderTask> duties;
+    private final List<LeaderTask> tasks;
     private final Runnable leadershipLost;
     private final Thread thread;
     private volatile boolean closed;
@@ -41,11 +41,11 @@ public final class LeaderLoop implements AutoCloseable {
     public LeaderLoop(
             LongSupplier leadingTerm,
             Semaphore signals,
-            List<LeaderTask> duties,
+            List<LeaderTask> tasks,
             Runnable leadershipLost) {
         this.leadingTerm = leadingTerm;
         this.signals = signals;
-        this.duties = List.copyOf(duties);
+        this.tasks = List.copyOf(tasks);
         this.leadershipLost = leadershipLost;
         this.thread = Thread.ofVirtual().name("leader").unstarted(this::loop);
     }
@@ -56,51 +56,54 @@ public final class LeaderLoop implements AutoCloseable {
 
     private void loop() {
         try {
-            long led = 0;
-            long[] due = new long[duties.size()];
+            long lastTerm = 0;
+            long[] nextRunNanos = new long[tasks.size()];
             boolean changed = true;
             while (!closed) {
                 long term = leadingTerm.getAsLong();
                 // A signal on a follower may be the only trace of a term that was too short for
                 // this loop to observe.
-                if (led != 0 && term != led || changed && term == 0) {
+                if (lastTerm != 0 && term != lastTerm || changed && term == 0) {
                     leadershipLost.run();
                 }
-                boolean fresh = term != led;
-                led = term;
-                for (int i = 0; term != 0 && i < due.length; i++) {
-                    if (changed || fresh || System.nanoTime() - due[i] >= 0) {
-                        due[i] = System.nanoTime() + run(duties.get(i), term).toNanos();
+                boolean isNewTerm = term != lastTerm;
+                lastTerm = term;
+                for (int i = 0; term != 0 && i < nextRunNanos.length; i++) {
+                    if (changed || isNewTerm || System.nanoTime() - nextRunNanos[i] >= 0) {
+                        nextRunNanos[i] = System.nanoTime() + run(tasks.get(i), term).toNanos();
                     }
                 }
-                changed = await(term == 0 ? Long.MAX_VALUE : untilFirst(due));
+                changed = await(term == 0 ? Long.MAX_VALUE : nanosUntilNextRun(nextRunNanos));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private static Duration run(LeaderTask duty, long term) {
+    private static Duration run(LeaderTask task, long term) {
         try {
-            return duty.run().apply(term);
+            return task.run().apply(term);
         } catch (ApiException e) {
-            log.warn("leader task failed, will retry: task={} error=\"{}\"", duty.name(), e.text());
+            log.warn("leader task failed, will retry: task={} error=\"{}\"", task.name(), e.text());
         } catch (RuntimeException e) {
-            log.error("leader task failed unexpectedly: task={}", duty.name(), e);
+            log.error("leader task failed unexpectedly: task={}", task.name(), e);
         }
-        return RETRY;
+        return RETRY_DELAY;
     }
 
-    private static long untilFirst(long[] due) {
+    private static long nanosUntilNextRun(long[] nextRunNanos) {
         long now = System.nanoTime();
-        return Arrays.stream(due).map(at -> Math.max(0, at - now)).min().orElse(Long.MAX_VALUE);
+        return Arrays.stream(nextRunNanos)
+                .map(deadline -> Math.max(0, deadline - now))
+                .min()
+                .orElse(Long.MAX_VALUE);
     }
 
     /** Waits for a signal and returns whether one arrived. Multiple signals are coalesced. */
     private boolean await(long nanos) throws InterruptedException {
-        boolean signalled = signals.tryAcquire(nanos, TimeUnit.NANOSECONDS);
+        boolean signaled = signals.tryAcquire(nanos, TimeUnit.NANOSECONDS);
         signals.drainPermits();
-        return signalled;
+        return signaled;
     }
 
     @Override
@@ -108,7 +111,7 @@ public final class LeaderLoop implements AutoCloseable {
         closed = true;
         signals.release();
         try {
-            if (!thread.join(PATIENCE)) {
+            if (!thread.join(SHUTDOWN_TIMEOUT)) {
                 thread.interrupt();
             }
         } catch (InterruptedException e) {

@@ -52,12 +52,12 @@ public final class MemoryAdmissionControl implements Proposer {
 
     private record Heap(String node, long max, boolean full) {}
 
-    private final Proposer log;
+    private final Proposer next;
     private final StateStore store;
     private final Consensus consensus;
 
     private final Map<TableDef<?>, MemoryAccounting<?>> accounting = new HashMap<>();
-    private final HeapMonitor own;
+    private final HeapMonitor localHeap;
 
     @GuardedBy("this")
     private Heap smallest;
@@ -67,25 +67,25 @@ public final class MemoryAdmissionControl implements Proposer {
 
     /** The bytes by which application data has grown since the heap became five eighths full. */
     @GuardedBy("this")
-    private long grown;
+    private long applicationGrowthBytes;
 
     /** Bytes by which existing rows of other tables have grown while the heap was full. */
     @GuardedBy("this")
     private long updatedBytes;
 
     public MemoryAdmissionControl(
-            Proposer log,
+            Proposer next,
             StateStore store,
             Consensus consensus,
-            HeapMonitor own,
+            HeapMonitor localHeap,
             List<TableSpec<?>> tables) {
         tables.forEach(spec -> accounting.put(spec.table(), spec.memory()));
-        this.log = log;
+        this.next = next;
         this.store = store;
         this.consensus = consensus;
 
-        this.own = own;
-        this.smallest = new Heap("", own.max(), false);
+        this.localHeap = localHeap;
+        this.smallest = new Heap("", localHeap.max(), false);
     }
 
     public static String fact(HeapMonitor heap) {
@@ -96,17 +96,17 @@ public final class MemoryAdmissionControl implements Proposer {
     @Override
     public <R> R propose(Op<R> op) {
         if (consensus.isReadyLeader()) {
-            refuseWithoutRoom(op);
+            checkAdmission(op);
         }
-        return log.propose(op);
+        return next.propose(op);
     }
 
-    private synchronized void refuseWithoutRoom(Op<?> op) {
+    private synchronized void checkAdmission(Op<?> op) {
         if (reportedFacts != consensus.reportedFacts()) {
             reportedFacts = consensus.reportedFacts();
             smallest = smallest();
         }
-        if (isTooMuch(op, smallest)) {
+        if (exceedsLimit(op, smallest)) {
             throw ApiException.rejected(
                     "not enough heap memory on server \"%s\": delete data, or set %s on that server",
                     smallest.node, HeapMonitor.setting(2 * smallest.max));
@@ -114,30 +114,32 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     @GuardedBy("this")
-    private boolean isTooMuch(Op<?> op, Heap heap) {
+    private boolean exceedsLimit(Op<?> op, Heap heap) {
         if (op instanceof RestoreOp.Commit restore) {
             // The old state and the archive stay in memory until the restore is complete.
             long needed = RestoreTable.heapBytes(store.current(), restore.restore());
-            return own.checkExceeds(heap.max / 16 * 15 - needed);
+            return localHeap.checkExceeds(heap.max / 16 * 15 - needed);
         }
-        if (!heap.full && !own.checkExceeds(heap.max / 8 * 5)) {
-            grown = 0;
+        if (!heap.full && !localHeap.checkExceeds(heap.max / 8 * 5)) {
+            applicationGrowthBytes = 0;
             updatedBytes = 0;
             return false;
         }
-        boolean full = heap.full || own.checkExceeds(heap.max / 4 * 3);
+        boolean full = heap.full || localHeap.checkExceeds(heap.max / 4 * 3);
         State before = store.current();
         var tx = new Tx(before, before.index() + 1, before.time());
         try {
             op.apply(tx);
-        } catch (ApiException refused) {
+        } catch (ApiException rejected) {
             return false;
         }
         State after = tx.after();
-        long more =
+        long growth =
                 tx.placed().stream().mapToLong(change -> applicationGrowth(before, change)).sum()
                         - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
-        if (more > 0 && grown + more > heap.max / (more > SMALL_BYTES ? 32 : 16)
+        if (growth > 0
+                        && applicationGrowthBytes + growth
+                                > heap.max / (growth > SMALL_BYTES ? 32 : 16)
                 || full && addsLimitedRows(before, after)) {
             return true;
         }
@@ -147,7 +149,7 @@ public final class MemoryAdmissionControl implements Proposer {
             return true;
         }
         updatedBytes += updated;
-        grown += more;
+        applicationGrowthBytes += growth;
         return false;
     }
 
@@ -218,7 +220,7 @@ public final class MemoryAdmissionControl implements Proposer {
         String megabytes = fact.replace(FULL, "");
         return new Heap(
                 server.node(),
-                megabytes.matches("\\d{1,9}") ? Long.parseLong(megabytes) << 20 : own.max(),
+                megabytes.matches("\\d{1,9}") ? Long.parseLong(megabytes) << 20 : localHeap.max(),
                 fact.endsWith(FULL));
     }
 }

@@ -74,7 +74,7 @@ public final class SerfHealthReconciler {
      * How long an imported node is kept unchanged while waiting for its agent. It is then
      * deregistered.
      */
-    private static final Duration IMPORTED = Duration.ofMinutes(10);
+    private static final Duration IMPORTED_NODE_TIMEOUT = Duration.ofMinutes(10);
 
     private static final String CONSUL = "consul";
     private static final Map<String, String> SERVER_META =
@@ -148,7 +148,7 @@ public final class SerfHealthReconciler {
         registrations.clear();
         for (MembershipView.Peer member : all) {
             known.add(Keys.fold(member.name()));
-            tell(member.name(), () -> reconcile(member));
+            runLoggingRejection(member.name(), () -> reconcile(member));
         }
         registerAll();
         failed.removeAll(known);
@@ -181,7 +181,7 @@ public final class SerfHealthReconciler {
      * Runs the work for one member and logs a rejection, such as a name conflict, so that it does
      * not block the other members.
      */
-    private static void tell(String name, Runnable work) {
+    private static void runLoggingRejection(String name, Runnable work) {
         try {
             work.run();
         } catch (ApiException e) {
@@ -194,7 +194,7 @@ public final class SerfHealthReconciler {
 
     private void reconcile(MembershipView.Peer member) {
         switch (member.state()) {
-            case ALIVE -> alive(member);
+            case ALIVE -> reconcileAlive(member);
             case FAILED -> {
                 Node node = nodeUnlessCritical(member.name());
                 if (node != null && isConfirmedGone(node)) {
@@ -223,7 +223,7 @@ public final class SerfHealthReconciler {
         if (node != null && !mayDeregister(node)) {
             return false;
         }
-        tell(name, () -> deregister(name, "forgotten"));
+        runLoggingRejection(name, () -> deregister(name, "forgotten"));
         return true;
     }
 
@@ -240,21 +240,21 @@ public final class SerfHealthReconciler {
         return !unconfirmed.contains(Keys.fold(node.node())) || prober.isFailing(node);
     }
 
-    private void alive(MembershipView.Peer member) {
+    private void reconcileAlive(MembershipView.Peer member) {
         State state = store.current();
         Node node = CatalogTable.node(state, member.name());
         boolean sameNode =
                 node != null
                         && node.address().equals(member.address())
                         && node.id().equals(Keys.fold(member.id()));
-        NodeService service = member.server() ? consul(member) : null;
+        NodeService service = member.server() ? consulService(member) : null;
         if (sameNode
                 && state.index(IndexKeys.awaited(member.name())) == 0
-                && (service == null || carries(state, member.name(), service))
+                && (service == null || hasConsulService(state, member.name(), service))
                 && HealthCheck.PASSING.equals(serfHealth(state, member.name()))) {
             return;
         }
-        refuseForeignId(state, member);
+        rejectForeignId(state, member);
         releaseName(state, node, member);
         log.info("member joined, marking health alive: name={}", member.name());
         registrations.add(
@@ -293,14 +293,16 @@ public final class SerfHealthReconciler {
                 registrations.stream()
                         .map(node ->
                                 CompletableFuture.runAsync(
-                                        () -> tell(node.node(), () -> catalog.add(node)),
+                                        () ->
+                                                runLoggingRejection(
+                                                        node.node(), () -> catalog.add(node)),
                                         Thread::startVirtualThread))
                         .toArray(CompletableFuture[]::new);
         registrations.clear();
         try {
             CompletableFuture.allOf(registered).join();
         } catch (CompletionException e) {
-            throw e.getCause() instanceof ApiException refusal ? refusal : e;
+            throw e.getCause() instanceof ApiException rejection ? rejection : e;
         }
     }
 
@@ -308,12 +310,12 @@ public final class SerfHealthReconciler {
      * Rejects a member whose ID belongs to a node that is bound to another agent's token, because
      * registering the member would replace that node.
      */
-    private static void refuseForeignId(State state, MembershipView.Peer member) {
-        Node holder = CatalogTable.nodeById(state, member.id());
-        if (holder == null || Keys.fold(holder.node()).equals(Keys.fold(member.name()))) {
+    private static void rejectForeignId(State state, MembershipView.Peer member) {
+        Node sameId = CatalogTable.nodeById(state, member.id());
+        if (sameId == null || Keys.fold(sameId.node()).equals(Keys.fold(member.name()))) {
             return;
         }
-        String node = holder.node();
+        String node = sameId.node();
         String bound = AclTables.boundTo(state, node);
         if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
             throw ApiException.rejected(
@@ -336,9 +338,9 @@ public final class SerfHealthReconciler {
                         node, null, List.of(SerfHealth.critical(node.node())), true));
     }
 
-    private void deregister(String name, String why) {
+    private void deregister(String name, String reason) {
         if (!Keys.fold(name).equals(self) && CatalogTable.node(store.current(), name) != null) {
-            log.info("deregistering member: name={} reason={}", name, why);
+            log.info("deregistering member: name={} reason={}", name, reason);
             catalog.remove(new CatalogDeregistration("", name, "", ""));
         }
     }
@@ -357,14 +359,15 @@ public final class SerfHealthReconciler {
         unknownSince.keySet().retainAll(unknown);
         for (String node : unknown) {
             long since = unknownSince.computeIfAbsent(node, first -> now);
-            Duration gone = Duration.ofNanos(now - since);
+            Duration unknownFor = Duration.ofNanos(now - since);
             boolean imported = state.index(IndexKeys.awaited(node)) != 0;
-            if (gone.compareTo(imported ? IMPORTED : reconnectTimeout) >= 0) {
-                String why = imported ? "import-timeout" : "reaped";
-                tell(node, () -> deregister(node, why));
+            if (unknownFor.compareTo(imported ? IMPORTED_NODE_TIMEOUT : reconnectTimeout) >= 0) {
+                String reason = imported ? "import-timeout" : "reaped";
+                runLoggingRejection(node, () -> deregister(node, reason));
             } else if (!imported) {
                 probeUnknown(
-                        node, since != termStart && gone.compareTo(AGENTLESS_GRACE_PERIOD) < 0);
+                        node,
+                        since != termStart && unknownFor.compareTo(AGENTLESS_GRACE_PERIOD) < 0);
             }
         }
     }
@@ -381,16 +384,16 @@ public final class SerfHealthReconciler {
         }
     }
 
-    private static NodeService consul(MembershipView.Peer member) {
+    private static NodeService consulService(MembershipView.Peer member) {
         return NodeService.of(
                 CONSUL, CONSUL, List.of(), new TreeMap<>(SERVER_META), member.rpcPort());
     }
 
-    private static boolean carries(State state, String node, NodeService wanted) {
+    private static boolean hasConsulService(State state, String node, NodeService expected) {
         Instance instance = CatalogTable.instance(state, node, CONSUL);
         return instance != null
-                && instance.service().port() == wanted.port()
-                && Objects.equals(instance.service().meta(), wanted.meta());
+                && instance.service().port() == expected.port()
+                && Objects.equals(instance.service().meta(), expected.meta());
     }
 
     private static @Nullable String serfHealth(State state, String node) {

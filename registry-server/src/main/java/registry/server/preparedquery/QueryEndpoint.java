@@ -100,11 +100,11 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         PreparedQuery query = query(request);
-        mayWrite(state, caller, query, query.name());
+        requireWrite(state, caller, query, query.name());
         if (!query.id().isEmpty()) {
             throw ApiException.rejected("ID must be empty when creating a new prepared query");
         }
-        check(query);
+        validate(query);
         String id = UUID.randomUUID().toString();
         return ApiResponse.json(
                 request, Map.of("ID", proposer.propose(new QueryOp.Create(query.withId(id)))));
@@ -112,15 +112,15 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     ApiResponse update(State state, Authorizer caller, ServerRequest request) {
         PreparedQuery query = query(request);
-        mayWrite(state, caller, query, query.name());
-        String id = known(state, caller, request);
-        check(query);
+        requireWrite(state, caller, query, query.name());
+        String id = authorizedQueryId(state, caller, request);
+        validate(query);
         proposer.propose(new QueryOp.Update(query.withId(id)));
         return ApiResponse.empty(200);
     }
 
     ApiResponse delete(State state, Authorizer caller, ServerRequest request) {
-        proposer.propose(new QueryOp.Delete(known(state, caller, request)));
+        proposer.propose(new QueryOp.Delete(authorizedQueryId(state, caller, request)));
         return ApiResponse.empty(200);
     }
 
@@ -140,17 +140,18 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      * @param requestedName the name or ID by which the request refers to the query, for the error
      *     message
      */
-    private static void mayWrite(
-            State state, Authorizer caller, PreparedQuery query, String asked) {
-        Permission right = Permission.write(Resource.QUERY, query.name());
+    private static void requireWrite(
+            State state, Authorizer caller, PreparedQuery query, String requestedName) {
+        Permission permission = Permission.write(Resource.QUERY, query.name());
         SessionRow session = state.get(SessionTable.SESSIONS, query.session());
         if (query.isTemplate()) {
-            caller.requirePrefix(right, asked);
+            caller.requirePrefix(permission, requestedName);
         } else if (query.name().isEmpty() && session != null) {
             String node = CatalogTable.storedNodeName(state, session.session().node());
-            caller.requireEither(Permission.write(Resource.SESSION, node), right, asked);
+            caller.requireEither(
+                    Permission.write(Resource.SESSION, node), permission, requestedName);
         } else {
-            caller.require(right, asked);
+            caller.require(permission, requestedName);
         }
     }
 
@@ -159,17 +160,17 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      * may change it. The state machine checks existence again, but an unknown ID must be reported
      * before validation errors.
      */
-    private static String known(State state, Authorizer caller, ServerRequest request) {
+    private static String authorizedQueryId(State state, Authorizer caller, ServerRequest request) {
         String id = Keys.fold(request.name());
-        PreparedQuery known = QueryTable.get(state, id);
-        if (known != null) {
-            mayWrite(state, caller, known, id);
+        PreparedQuery existing = QueryTable.get(state, id);
+        if (existing != null) {
+            requireWrite(state, caller, existing, id);
         }
         Keys.requireUuid(id, "Prepared Query lookup failed: failed prepared query lookup");
         return QueryTable.required(state, id).id();
     }
 
-    private static void check(PreparedQuery query) {
+    private static void validate(PreparedQuery query) {
         if (query.name().isEmpty() && query.session().isEmpty() && !query.isTemplate()) {
             throw ApiException.rejected(INVALID + "Must be bound to a session");
         }
@@ -218,7 +219,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                 (state, caller) ->
                         state.table(QueryTable.QUERIES).rows().values().stream()
                                 .filter(query -> isListed(caller, query))
-                                .map(query -> shown(caller, query, query.id()))
+                                .map(query -> redacted(caller, query, query.id()))
                                 .toList());
     }
 
@@ -235,7 +236,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      *
      * @param requestedName how the request names the query; a denial reveals nothing else
      */
-    private static PreparedQuery shown(
+    private static PreparedQuery redacted(
             Authorizer caller, PreparedQuery query, String requestedName) {
         if (!query.name().isEmpty() || query.isTemplate()) {
             caller.requireEither(
@@ -250,7 +251,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         Keys.requireUuid(id, "failed prepared query lookup");
         return ReadPlan.of(
                 QueryTable.QUERIES.name(),
-                (state, caller) -> List.of(shown(caller, found(QueryTable.get(state, id)), id)));
+                (state, caller) ->
+                        List.of(redacted(caller, requireFound(QueryTable.get(state, id)), id)));
     }
 
     /**
@@ -259,13 +261,13 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      */
     public ReadPlan execute(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
-        return now((state, caller) -> {
-            PreparedQuery query = found(QueryTable.resolve(state, request.name()));
-            return executed(query.service(), query.dns(), request, state, meta);
+        return nonBlocking((state, caller) -> {
+            PreparedQuery query = requireFound(QueryTable.resolve(state, request.name()));
+            return executeQuery(query.service(), query.dns(), request, state, meta);
         });
     }
 
-    private Executed executed(
+    private Executed executeQuery(
             ServiceQuery query,
             PreparedQuery.Dns dns,
             ServerRequest request,
@@ -286,8 +288,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     public ReadPlan run(ServerRequest request) {
         ServiceQuery query = RequestBodyDecoder.readInternal(request.body(), ServiceQuery.class);
         Meta meta = Meta.of(request, consensus);
-        return now(
-                (state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state, meta));
+        return nonBlocking((state, caller) ->
+                executeQuery(query, PreparedQuery.Dns.NONE, request, state, meta));
     }
 
     private record Executed(
@@ -326,18 +328,21 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     /** Serves {@code /v1/query/ID-OR-NAME/explain}: the query that would be executed. */
     public ReadPlan explain(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
-        return now((state, caller) -> {
+        return nonBlocking((state, caller) -> {
             PreparedQuery query =
-                    shown(caller, found(QueryTable.resolve(state, request.name())), request.name());
+                    redacted(
+                            caller,
+                            requireFound(QueryTable.resolve(state, request.name())),
+                            request.name());
             return new Explained(query, meta);
         });
     }
 
-    private static ReadPlan now(ReadPlan.ForCaller answer) {
-        return ReadPlan.of(List.of(), state -> 1, answer).uncached();
+    private static ReadPlan nonBlocking(ReadPlan.ForCaller query) {
+        return ReadPlan.of(List.of(), state -> 1, query).uncached();
     }
 
-    private static PreparedQuery found(@Nullable PreparedQuery query) {
+    private static PreparedQuery requireFound(@Nullable PreparedQuery query) {
         if (query == null) {
             throw ApiException.notFound("Query not found");
         }

@@ -38,22 +38,22 @@ final class QueryExecutor {
      * @param request provides the {@code near}, {@code limit} and {@code connect} parameters and
      *     the client's address
      */
-    static List<ServiceEntry> run(State state, ServiceQuery query, ServerRequest asked) {
+    static List<ServiceEntry> run(State state, ServiceQuery query, ServerRequest request) {
         // There is no service mesh, so no service has a proxy.
-        if (query.connect() || Boolean.TRUE.equals(GoBool.parse(asked.first("connect")))) {
+        if (query.connect() || Boolean.TRUE.equals(GoBool.parse(request.first("connect")))) {
             return List.of();
         }
-        Predicate<ServiceEntry> wanted = wanted(query);
+        Predicate<ServiceEntry> filter = instanceFilter(query);
         List<ServiceEntry> found = new ArrayList<>();
         for (Instance instance : CatalogTable.instancesOf(state, query.service())) {
             ServiceEntry entry = CatalogTable.entry(state, instance);
-            if (wanted.test(entry)) {
+            if (filter.test(entry)) {
                 found.add(entry);
             }
         }
         Collections.shuffle(found, ThreadLocalRandom.current());
-        String near = near(state, query, asked);
-        int limit = limit(asked);
+        String near = near(state, query, request);
+        int limit = limit(request);
         return InstanceSelector.nearFirst(near, found.stream(), entry -> entry.node().node())
                 .limit(limit > 0 ? limit : found.size())
                 .toList();
@@ -63,11 +63,11 @@ final class QueryExecutor {
      * Returns the name of the node to sort first, or an empty string. The URL parameter takes
      * precedence over the query definition.
      */
-    private static String near(State state, ServiceQuery query, ServerRequest asked) {
-        String near = asked.first("near").isEmpty() ? query.near() : asked.first("near");
+    private static String near(State state, ServiceQuery query, ServerRequest request) {
+        String near = request.first("near").isEmpty() ? query.near() : request.first("near");
         return switch (near) {
-            case RpcRoute.AGENT_PARAM -> asked.first(near);
-            case RpcRoute.CLIENT_IP_PARAM -> nodeAt(state, asked.first(near));
+            case RpcRoute.AGENT_PARAM -> request.first(near);
+            case RpcRoute.CLIENT_IP_PARAM -> nodeAt(state, request.first(near));
             default -> near;
         };
     }
@@ -83,8 +83,8 @@ final class QueryExecutor {
                 .orElse("");
     }
 
-    private static int limit(ServerRequest asked) {
-        String limit = asked.first("limit");
+    private static int limit(ServerRequest request) {
+        String limit = request.first("limit");
         try {
             return limit.isEmpty() ? 0 : Integer.parseInt(limit);
         } catch (NumberFormatException e) {
@@ -92,7 +92,7 @@ final class QueryExecutor {
         }
     }
 
-    private static Predicate<ServiceEntry> wanted(ServiceQuery query) {
+    private static Predicate<ServiceEntry> instanceFilter(ServiceQuery query) {
         List<String> ignored = orEmpty(query.ignoreCheckIds());
         Set<String> required = new HashSet<>();
         Set<String> forbidden = new HashSet<>();
@@ -108,8 +108,8 @@ final class QueryExecutor {
             Set<String> tags = folded(entry.service().tags());
             return entry.checks().stream()
                             .allMatch(c -> !fails.test(c) || ignored.contains(c.checkId()))
-                    && has(query.nodeMeta(), entry.node().meta())
-                    && has(query.serviceMeta(), entry.service().meta())
+                    && containsAll(query.nodeMeta(), entry.node().meta())
+                    && containsAll(query.serviceMeta(), entry.service().meta())
                     && tags.containsAll(required)
                     && Collections.disjoint(tags, forbidden);
         };
@@ -123,10 +123,10 @@ final class QueryExecutor {
         return tags.stream().map(Keys::fold).collect(Collectors.toSet());
     }
 
-    private static boolean has(
-            @Nullable Map<String, String> wanted, @Nullable Map<String, String> given) {
-        return wanted == null
-                || wanted.isEmpty()
-                || given != null && given.entrySet().containsAll(wanted.entrySet());
+    private static boolean containsAll(
+            @Nullable Map<String, String> required, @Nullable Map<String, String> actual) {
+        return required == null
+                || required.isEmpty()
+                || actual != null && actual.entrySet().containsAll(required.entrySet());
     }
 }

@@ -32,28 +32,32 @@ public record QueryFailover(
         ServerClient serverClient,
         Supplier<List<String>> names,
         Function<String, ServerClient> servers,
-        Supplier<@Nullable ApiException> missing)
+        Supplier<@Nullable ApiException> discoveryError)
         implements ServerClient.Forwarding {
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         if (request.route() != QueryEndpoint.EXECUTE) {
             return serverClient.call(request);
         }
-        ApiResponse own = serverClient.call(asked(request, QueryEndpoint.EXECUTE, request.name()));
-        return showsQuery(own) ? elsewhere(request, own) : own;
+        ApiResponse localResponse =
+                serverClient.call(
+                        withFailoverParam(request, QueryEndpoint.EXECUTE, request.name()));
+        return containsQuery(localResponse) ? failOver(request, localResponse) : localResponse;
     }
 
     /**
      * Returns whether the response starts with the query definition, which means that no instance
      * was found.
      */
-    private static boolean showsQuery(ApiResponse reply) {
-        int begin = Math.min(reply.body().length, "{    'Query'".length() + 1);
-        return new String(reply.body(), 0, begin, StandardCharsets.UTF_8).contains("\"Query\"");
+    private static boolean containsQuery(ApiResponse reply) {
+        int prefixLength = Math.min(reply.body().length, "{    'Query'".length() + 1);
+        return new String(reply.body(), 0, prefixLength, StandardCharsets.UTF_8)
+                .contains("\"Query\"");
     }
 
     /** Derives a request that includes the {@link QueryEndpoint#FAILOVER} parameter. */
-    private static ServerRequest asked(ServerRequest request, RpcRoute route, String name) {
+    private static ServerRequest withFailoverParam(
+            ServerRequest request, RpcRoute route, String name) {
         var params = new TreeMap<>(request.params());
         params.put(QueryEndpoint.FAILOVER, List.of(""));
         return request.derive(route, name, params);
@@ -82,41 +86,45 @@ public record QueryFailover(
      * @throws ApiException if no instance was found and a datacenter that might have one could not
      *     be queried
      */
-    private ApiResponse elsewhere(ServerRequest wanted, ApiResponse own)
+    private ApiResponse failOver(ServerRequest request, ApiResponse localResponse)
             throws InterruptedException {
-        var answer = (ObjectNode) Json.tree(own.body());
-        JsonNode dns = answer.path("DNS");
-        byte[] query = Json.write(answer.path("Query"));
-        ServerRequest run = asked(wanted, QueryEndpoint.EXECUTE_REMOTE, "").withBody(query);
+        var result = (ObjectNode) Json.tree(localResponse.body());
+        JsonNode dns = result.path("DNS");
+        byte[] query = Json.write(result.path("Query"));
+        ServerRequest remoteRequest =
+                withFailoverParam(request, QueryEndpoint.EXECUTE_REMOTE, "").withBody(query);
         Failover failover =
-                Json.read(Json.write(answer.path("Query").path("Failover")), Failover.class);
+                Json.read(Json.write(result.path("Query").path("Failover")), Failover.class);
         List<String> known = names.get();
         Set<String> targets = targets(failover, known);
-        boolean wantsMore = failover.nearestN() > known.size() || !known.containsAll(targets);
-        ApiException lost = wantsMore ? missing.get() : null;
+        boolean needsUnknownDatacenter =
+                failover.nearestN() > known.size() || !known.containsAll(targets);
+        ApiException lastError = needsUnknownDatacenter ? discoveryError.get() : null;
         // Unknown datacenters are skipped and do not count as failovers.
         targets.retainAll(known);
         int failovers = 0;
         for (String datacenter : targets) {
             failovers++;
             try {
-                answer = (ObjectNode) Json.tree(servers.apply(datacenter).call(run).body());
+                result =
+                        (ObjectNode)
+                                Json.tree(servers.apply(datacenter).call(remoteRequest).body());
             } catch (ApiException e) {
-                lost = e;
+                lastError = e;
                 continue;
             }
-            if (!answer.path("Nodes").isEmpty()) {
-                lost = null;
+            if (!result.path("Nodes").isEmpty()) {
+                lastError = null;
                 break;
             }
         }
-        if (lost != null) {
-            throw lost;
+        if (lastError != null) {
+            throw lastError;
         }
-        answer.remove("Query");
-        answer.set("DNS", dns);
-        answer.put("Failovers", failovers);
-        boolean pretty = wanted.pretty();
-        return own.withBody(pretty ? Json.writePretty(answer) : Json.write(answer));
+        result.remove("Query");
+        result.set("DNS", dns);
+        result.put("Failovers", failovers);
+        boolean pretty = request.pretty();
+        return localResponse.withBody(pretty ? Json.writePretty(result) : Json.write(result));
     }
 }

@@ -44,29 +44,30 @@ public sealed interface QueryOp extends Op<String> {
         }
     }
 
-    private static void put(Tx tx, PreparedQuery query, long created) {
-        refuseAlias(tx, query);
+    private static void put(Tx tx, PreparedQuery query, long createIndex) {
+        rejectAlias(tx, query);
         String session = query.session();
-        if (!session.isEmpty() && !SessionTable.lives(tx, session)) {
+        if (!session.isEmpty() && !SessionTable.exists(tx, session)) {
             Keys.requireUuid(session, "invalid session");
             throw ApiException.rejected("invalid session \"" + session + "\"");
         }
-        tx.put(QueryTable.QUERIES, query.withIndexes(created, tx.index()));
+        tx.put(QueryTable.QUERIES, query.withIndexes(createIndex, tx.index()));
         tx.bumpIndex(QueryTable.QUERIES.name());
     }
 
     /**
      * Rejects a name that is another query's name or ID, because queries are looked up by either.
      */
-    private static void refuseAlias(Tx tx, PreparedQuery query) {
+    private static void rejectAlias(Tx tx, PreparedQuery query) {
         String name = Keys.fold(query.name());
         if (name.isEmpty()) {
-            if (query.isTemplate() && isAnothers(tx, QueryTable.BY_PREFIX, name, query.id())) {
+            if (query.isTemplate()
+                    && isUsedByOtherQuery(tx, QueryTable.BY_PREFIX, name, query.id())) {
                 throw ApiException.rejected("a query template with an empty name already exists");
             }
             return;
         }
-        if (isAnothers(tx, QueryTable.BY_NAME, name, query.id())) {
+        if (isUsedByOtherQuery(tx, QueryTable.BY_NAME, name, query.id())) {
             throw ApiException.rejected(
                     "name '" + query.name() + "' aliases an existing query name");
         }
@@ -75,9 +76,9 @@ public sealed interface QueryOp extends Op<String> {
         }
     }
 
-    private static boolean isAnothers(
-            Tx tx, TableDef.SecondaryIndex<PreparedQuery> grouping, String name, String id) {
-        return tx.table(QueryTable.QUERIES).group(grouping, name).keySet().stream()
-                .anyMatch(holder -> !holder.equals(id));
+    private static boolean isUsedByOtherQuery(
+            Tx tx, TableDef.SecondaryIndex<PreparedQuery> index, String name, String id) {
+        return tx.table(QueryTable.QUERIES).group(index, name).keySet().stream()
+                .anyMatch(otherId -> !otherId.equals(id));
     }
 }

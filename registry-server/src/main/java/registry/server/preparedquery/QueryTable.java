@@ -19,7 +19,7 @@ public final class QueryTable {
      * The maximum length of a name that can match a template, which bounds the size of the rendered
      * query.
      */
-    private static final int MAX_NAME = 255;
+    private static final int MAX_NAME_LENGTH = 255;
 
     static final TableDef.SecondaryIndex<PreparedQuery> BY_NAME =
             new TableDef.SecondaryIndex<>(
@@ -41,8 +41,8 @@ public final class QueryTable {
                             PreparedQuery::id,
                             List.of(BY_NAME, BY_PREFIX, BY_SESSION))
                     .carriedBy(
-                            (query, here, into) ->
-                                    query.withIndexes(query.createIndex(), into.index()),
+                            (query, current, offset) ->
+                                    query.withIndexes(query.createIndex(), offset.index()),
                             "prepared-queries");
 
     private QueryTable() {}
@@ -65,21 +65,19 @@ public final class QueryTable {
                     "prepared query templates can only be resolved up by name, not by ID");
         }
         PreparedQuery found = byId == null ? first(state, BY_NAME, name) : byId;
-        if (found == null && name.length() <= MAX_NAME) {
+        if (found == null && name.length() <= MAX_NAME_LENGTH) {
             for (int length = name.length(); length >= 0 && found == null; length--) {
                 found = first(state, BY_PREFIX, name.substring(0, length));
             }
         }
         return found != null && found.isTemplate()
-                ? QueryTemplate.compile(found).fill(idOrName)
+                ? QueryTemplate.compile(found).render(idOrName)
                 : found;
     }
 
     private static @Nullable PreparedQuery first(
-            State state, TableDef.SecondaryIndex<PreparedQuery> grouping, String name) {
-        return state.table(QUERIES).group(grouping, name).values().stream()
-                .findFirst()
-                .orElse(null);
+            State state, TableDef.SecondaryIndex<PreparedQuery> index, String name) {
+        return state.table(QUERIES).group(index, name).values().stream().findFirst().orElse(null);
     }
 
     static PreparedQuery required(StateView state, String id) {
@@ -90,7 +88,7 @@ public final class QueryTable {
         return query;
     }
 
-    public static void sessionEnded(Tx tx, String session) {
+    public static void deleteForSession(Tx tx, String session) {
         List.copyOf(tx.table(QUERIES).group(BY_SESSION, session).keySet())
                 .forEach(id -> remove(tx, id));
     }

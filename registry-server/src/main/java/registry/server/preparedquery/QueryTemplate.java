@@ -25,8 +25,8 @@ import registry.server.state.Deterministic;
  */
 @Deterministic
 record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
-    private static final String REFUSED = "failed compiling template: ";
-    private static final int MAX_PLACES = 256;
+    private static final String ERROR_PREFIX = "failed compiling template: ";
+    private static final int MAX_VARIABLES = 256;
 
     /**
      * Validates and compiles a template.
@@ -36,27 +36,27 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     static QueryTemplate compile(PreparedQuery query) {
         String type = query.template().type();
         if (!type.equals(PreparedQuery.Template.NAME_PREFIX_MATCH)) {
-            throw ApiException.rejected(REFUSED + "Bad Template.Type '" + type + "'");
+            throw ApiException.rejected(ERROR_PREFIX + "Bad Template.Type '" + type + "'");
         }
-        var nothing = new TemplateInterpolator("", "", "", List.of());
-        var places = new AtomicLong();
+        var emptyValues = new TemplateInterpolator("", "", "", List.of());
+        var variableCount = new AtomicLong();
         walk(
                 "",
                 json(query),
                 (path, text) -> {
-                    places.addAndGet(TemplateInterpolator.count(text));
+                    variableCount.addAndGet(TemplateInterpolator.count(text));
                     try {
-                        return nothing.fill(text);
+                        return emptyValues.interpolate(text);
                     } catch (IllegalArgumentException e) {
                         throw ApiException.rejected(
-                                REFUSED
+                                ERROR_PREFIX
                                         + "Bad format '%s' in Service%s: %s"
                                                 .formatted(text, path, e.getMessage()));
                     }
                 });
-        if (places.get() > MAX_PLACES) {
+        if (variableCount.get() > MAX_VARIABLES) {
             throw ApiException.rejected(
-                    REFUSED + "more than " + MAX_PLACES + " template variables");
+                    ERROR_PREFIX + "more than " + MAX_VARIABLES + " template variables");
         }
         return new QueryTemplate(query, regex(query.template().regexp()));
     }
@@ -69,14 +69,14 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
             return BoundedRegex.compile(regexp);
         } catch (PatternSyntaxException e) {
             throw ApiException.rejected(
-                    REFUSED
+                    ERROR_PREFIX
                             + "Bad Regexp: error parsing regexp: %s: `%s`"
                                     .formatted(e.getDescription(), e.getPattern()));
         }
     }
 
     /** Renders the query for {@code name}, which starts with the template's name, ignoring case. */
-    PreparedQuery fill(String name) {
+    PreparedQuery render(String name) {
         String prefix = query.name();
         var values =
                 new TemplateInterpolator(
@@ -84,7 +84,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
                         prefix,
                         name.substring(Math.min(prefix.length(), name.length())),
                         groups(name));
-        JsonNode filled = walk("", json(query), (path, text) -> values.fill(text));
+        JsonNode filled = walk("", json(query), (path, text) -> values.interpolate(text));
         if (query.template().removeEmptyTags()) {
             for (var tags = filled.path("Tags").elements(); tags.hasNext(); ) {
                 if (tags.next().textValue().isEmpty()) {
@@ -109,11 +109,11 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         switch (value) {
             case ObjectNode object ->
                     object.properties()
-                            .forEach(member ->
-                                    member.setValue(
+                            .forEach(field ->
+                                    field.setValue(
                                             walk(
-                                                    path + "." + member.getKey(),
-                                                    member.getValue(),
+                                                    path + "." + field.getKey(),
+                                                    field.getValue(),
                                                     visitor)));
             case ArrayNode list -> {
                 for (int i = 0; i < list.size(); i++) {

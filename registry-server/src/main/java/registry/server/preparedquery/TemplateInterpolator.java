@@ -29,7 +29,7 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
      *
      * @throws IllegalArgumentException if a variable is unknown or unterminated
      */
-    String fill(String text) {
+    String interpolate(String text) {
         return VARIABLE.matcher(text).replaceAll(found -> Matcher.quoteReplacement(value(found)));
     }
 
@@ -40,13 +40,13 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
         if (found.group(2).isEmpty()) {
             throw new IllegalArgumentException("\"${\" has no closing \"}\"");
         }
-        String word = found.group(1).strip();
-        Matcher match = MATCH.matcher(word);
+        String variable = found.group(1).strip();
+        Matcher match = MATCH.matcher(variable);
         if (match.matches()) {
             int number = Integer.parseInt(match.group(1));
             return number < 0 || number >= groups.size() ? "" : groups.get(number);
         }
-        return switch (word) {
+        return switch (variable) {
             case "name.full" -> full;
             case "name.prefix" -> prefix;
             case "name.suffix" -> suffix;
@@ -56,7 +56,7 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
                     throw new IllegalArgumentException(
                             ("unknown variable \"%s\", expected name.full, name.prefix, name.suffix,"
                                             + " match(N) or agent.segment")
-                                    .formatted(word));
+                                    .formatted(variable));
         };
     }
 }

@@ -70,26 +70,26 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                             .with(RouteFlag.NAMESPACED));
 
     private static final Duration MAX_TTL = Duration.ofHours(24);
-    private static final long DEFAULT_LOCK_DELAY = Duration.ofSeconds(15).toNanos();
+    private static final long DEFAULT_LOCK_DELAY_NANOS = Duration.ofSeconds(15).toNanos();
     private static final List<String> DEFAULT_CHECKS = List.of(HealthCheck.SERF_HEALTH);
 
     /** The value below which a lock-delay is interpreted as seconds instead of nanoseconds. */
-    private static final long SECONDS_BELOW = 1_000;
+    private static final long LOCK_DELAY_SECONDS_THRESHOLD = 1_000;
 
     /** Creates a session with a server-generated ID. */
     ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         Session session =
                 RequestBodyDecoder.readOptional(
                         request.body(), body -> session(body, request.first(RpcRoute.AGENT_PARAM)));
-        caller.require(rightOf(state, session), session.node());
+        caller.require(writePermission(state, session), session.node());
         if (session.node().isEmpty()) {
             throw ApiException.rejected("Must provide Node");
         }
         if (!List.of(Session.RELEASE, Session.DELETE).contains(session.behavior())) {
             throw ApiException.rejected("Invalid Behavior setting '" + session.behavior() + "'");
         }
-        long grace = ttl(session.ttl()).toMillis() * GRACE_TTLS;
-        var create = new SessionOp.Create(session, grace);
+        long graceMillis = ttl(session.ttl()).toMillis() * GRACE_TTLS;
+        var create = new SessionOp.Create(session, graceMillis);
         String id = timers.renewing(session.id(), () -> proposer.propose(create));
         // A retried request returns the session of its first attempt, which has a different ID.
         return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
@@ -100,26 +100,27 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
      *
      * @param defaultNode the node to use if the body names none
      */
-    private static Session session(RequestBodyDecoder body, String agent) {
+    private static Session session(RequestBodyDecoder body, String defaultNode) {
         List<String> nodeChecks = nodeChecks(body, "NodeChecks");
-        List<String> oldChecks = nodeChecks(body, "Checks");
-        boolean anyServiceChecks = body.has("ServiceChecks");
+        List<String> legacyChecks = nodeChecks(body, "Checks");
+        boolean hasServiceChecks = body.has("ServiceChecks");
         List<Session.ServiceCheck> serviceChecks =
                 body.list("ServiceChecks", Session.ServiceCheck.class);
-        boolean anyDelay = body.has("LockDelay");
+        boolean hasLockDelay = body.has("LockDelay");
         String behavior = body.text("Behavior");
         var session =
                 new Session(
                         UUID.randomUUID().toString(),
                         body.text("Name"),
-                        Objects.requireNonNullElse(body.optional("Node", String.class), agent),
-                        lockDelay(anyDelay, body.optional("LockDelay", Duration.class)),
+                        Objects.requireNonNullElse(
+                                body.optional("Node", String.class), defaultNode),
+                        lockDelay(hasLockDelay, body.optional("LockDelay", Duration.class)),
                         behavior.isEmpty() ? Session.RELEASE : behavior,
                         body.text("TTL"),
-                        oldChecks.isEmpty() || nodeChecks.equals(DEFAULT_CHECKS)
-                                ? oldChecks
+                        legacyChecks.isEmpty() || nodeChecks.equals(DEFAULT_CHECKS)
+                                ? legacyChecks
                                 : nodeChecks,
-                        anyServiceChecks ? serviceChecks : null,
+                        hasServiceChecks ? serviceChecks : null,
                         0,
                         0);
         body.ignore("ID", "Datacenter", "CreateIndex", "ModifyIndex");
@@ -134,12 +135,14 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return body.has(name) ? body.list(name, String.class) : DEFAULT_CHECKS;
     }
 
-    private static long lockDelay(boolean given, @Nullable Duration delay) {
-        if (!given) {
-            return DEFAULT_LOCK_DELAY;
+    private static long lockDelay(boolean isSet, @Nullable Duration delay) {
+        if (!isSet) {
+            return DEFAULT_LOCK_DELAY_NANOS;
         }
         long nanos = delay == null ? 0 : delay.toNanos();
-        return nanos > 0 && nanos < SECONDS_BELOW ? Duration.ofSeconds(nanos).toNanos() : nanos;
+        return nanos > 0 && nanos < LOCK_DELAY_SECONDS_THRESHOLD
+                ? Duration.ofSeconds(nanos).toNanos()
+                : nanos;
     }
 
     private Duration ttl(String text) {
@@ -163,13 +166,13 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
 
     /** Destroys a session. Responds with true even if the session does not exist. */
     ApiResponse destroy(State state, Authorizer caller, ServerRequest request) {
-        String id = owned(state, caller, request);
-        return ApiResponse.json(request, change(state, caller, new SessionOp.Destroy(id)));
+        String id = authorizedSessionId(state, caller, request);
+        return ApiResponse.json(request, submit(state, caller, new SessionOp.Destroy(id)));
     }
 
     ApiResponse renew(State state, Authorizer caller, ServerRequest request) {
-        String id = owned(state, caller, request);
-        Object session = timers.renewing(id, () -> change(state, caller, new SessionOp.Renew(id)));
+        String id = authorizedSessionId(state, caller, request);
+        Object session = timers.renewing(id, () -> submit(state, caller, new SessionOp.Renew(id)));
         // A retried request returns the result of its first attempt, which may be out of date.
         if (!timers.exists(id)) {
             throw SessionOp.Renew.notFound(id);
@@ -181,7 +184,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
      * Proposes a command. A caller without any {@code session:write} permission can only get here
      * with an unknown session, so its command is evaluated locally to keep it out of the Raft log.
      */
-    private <R> R change(State state, Authorizer caller, SessionOp<R> op) {
+    private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();
         return rules.isWarnMode()
                         || rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, ""))
@@ -193,16 +196,17 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
      * Returns the session ID in the request, after checking that the caller may write that session.
      * An unknown session requires no permission.
      */
-    private static String owned(State state, Authorizer caller, ServerRequest request) {
+    private static String authorizedSessionId(
+            State state, Authorizer caller, ServerRequest request) {
         String id = id(request);
-        SessionRow live = state.get(SessionTable.SESSIONS, id);
-        if (live != null) {
-            caller.require(rightOf(state, live.session()), id);
+        SessionRow row = state.get(SessionTable.SESSIONS, id);
+        if (row != null) {
+            caller.require(writePermission(state, row.session()), id);
         }
         return id;
     }
 
-    private static Permission rightOf(State state, Session session) {
+    private static Permission writePermission(State state, Session session) {
         return Permission.write(
                 Resource.SESSION, CatalogTable.storedNodeName(state, session.node()));
     }
@@ -228,11 +232,11 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return sessions(all -> all.rows().values().stream());
     }
 
-    private static ReadPlan sessions(Function<Table<SessionRow>, Stream<SessionRow>> some) {
+    private static ReadPlan sessions(Function<Table<SessionRow>, Stream<SessionRow>> selector) {
         return ReadPlan.of(
                 SessionTable.SESSIONS.name(),
                 (state, _) ->
-                        some.apply(state.table(SessionTable.SESSIONS))
+                        selector.apply(state.table(SessionTable.SESSIONS))
                                 .map(SessionRow::session)
                                 .toList());
     }

@@ -27,7 +27,7 @@ public sealed interface SessionOp<R> extends Op<R> {
             }
             SessionTable.checks(session).forEach(id -> requireHealthy(tx, id));
             // The command is idempotent: a duplicate proposal leaves the session unchanged.
-            if (!SessionTable.lives(tx, session.id())) {
+            if (!SessionTable.exists(tx, session.id())) {
                 Session created = session.withIndexes(tx.index(), tx.index());
                 tx.put(
                         SessionTable.SESSIONS,
@@ -52,9 +52,9 @@ public sealed interface SessionOp<R> extends Op<R> {
     record Destroy(String id) implements SessionOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
-            SessionRow live = tx.get(SessionTable.SESSIONS, id);
-            if (live != null) {
-                SessionTable.end(tx, live);
+            SessionRow row = tx.get(SessionTable.SESSIONS, id);
+            if (row != null) {
+                SessionTable.invalidate(tx, row);
             }
             return true;
         }
@@ -67,12 +67,12 @@ public sealed interface SessionOp<R> extends Op<R> {
     record Renew(String id) implements SessionOp<Session> {
         @Override
         public Session apply(Tx tx) {
-            SessionRow live = tx.get(SessionTable.SESSIONS, id);
-            if (live == null) {
+            SessionRow row = tx.get(SessionTable.SESSIONS, id);
+            if (row == null) {
                 throw notFound(id);
             }
-            tx.put(SessionTable.SESSIONS, live.renewed(tx.time()));
-            return live.session();
+            tx.put(SessionTable.SESSIONS, row.renewed(tx.time()));
+            return row.session();
         }
 
         static ApiException notFound(String id) {
@@ -87,15 +87,15 @@ public sealed interface SessionOp<R> extends Op<R> {
     record Expire(List<String> ids) implements SessionOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
-            int ended = 0;
+            int expired = 0;
             for (String id : ids) {
-                SessionRow live = tx.get(SessionTable.SESSIONS, id);
-                if (live != null && live.isDue(tx.time())) {
-                    SessionTable.end(tx, live);
-                    ended++;
+                SessionRow row = tx.get(SessionTable.SESSIONS, id);
+                if (row != null && row.isDue(tx.time())) {
+                    SessionTable.invalidate(tx, row);
+                    expired++;
                 }
             }
-            return ended;
+            return expired;
         }
     }
 
@@ -106,12 +106,12 @@ public sealed interface SessionOp<R> extends Op<R> {
     record ResetTtls(long term) implements SessionOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
-            List<SessionRow> limited =
+            List<SessionRow> withTtl =
                     tx.table(SessionTable.SESSIONS).rows().values().stream()
-                            .filter(live -> live.graceMillis() > 0)
+                            .filter(row -> row.graceMillis() > 0)
                             .toList();
-            limited.forEach(live -> tx.put(SessionTable.SESSIONS, live.renewed(tx.time())));
-            return limited.size();
+            withTtl.forEach(row -> tx.put(SessionTable.SESSIONS, row.renewed(tx.time())));
+            return withTtl.size();
         }
     }
 }

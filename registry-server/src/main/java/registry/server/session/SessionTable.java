@@ -13,26 +13,26 @@ import registry.server.state.Tx;
 @Deterministic
 public final class SessionTable {
     static final TableDef.SecondaryIndex<SessionRow> BY_NODE =
-            new TableDef.SecondaryIndex<>(live -> Keys.fold(live.session().node()));
+            new TableDef.SecondaryIndex<>(row -> Keys.fold(row.session().node()));
 
     public static final TableDef<SessionRow> SESSIONS =
-            TableDef.of("sessions", SessionRow.class, live -> live.session().id(), List.of(BY_NODE))
+            TableDef.of("sessions", SessionRow.class, row -> row.session().id(), List.of(BY_NODE))
                     .carriedBy(
-                            (live, here, into) ->
+                            (row, current, offset) ->
                                     new SessionRow(
-                                            live.session()
+                                            row.session()
                                                     .withIndexes(
-                                                            live.session().createIndex(),
-                                                            into.index()),
-                                            live.graceMillis(),
-                                            live.graceMillis() == 0
+                                                            row.session().createIndex(),
+                                                            offset.index()),
+                                            row.graceMillis(),
+                                            row.graceMillis() == 0
                                                     ? 0
-                                                    : live.deadline() + into.timeShift()),
+                                                    : row.deadline() + offset.timeShift()),
                             "sessions");
 
     private SessionTable() {}
 
-    public static boolean lives(Tx tx, String id) {
+    public static boolean exists(Tx tx, String id) {
         return tx.get(SESSIONS, id) != null;
     }
 
@@ -44,21 +44,21 @@ public final class SessionTable {
                 bound == null ? Stream.empty() : bound.stream().map(Session.ServiceCheck::id));
     }
 
-    public static void nodeGone(Tx tx, String node) {
+    public static void invalidateForNode(Tx tx, String node) {
         List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(node)).values())
-                .forEach(live -> end(tx, live));
+                .forEach(row -> invalidate(tx, row));
     }
 
     /** Invalidates the sessions bound to a check that has become critical or was removed. */
-    public static void checkLost(Tx tx, HealthCheck check) {
+    public static void invalidateForCheck(Tx tx, HealthCheck check) {
         String id = Keys.fold(check.checkId());
         List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(check.node())).values()).stream()
-                .filter(live -> checks(live.session()).anyMatch(each -> Keys.fold(each).equals(id)))
-                .forEach(live -> end(tx, live));
+                .filter(row -> checks(row.session()).anyMatch(each -> Keys.fold(each).equals(id)))
+                .forEach(row -> invalidate(tx, row));
     }
 
-    static void end(Tx tx, SessionRow live) {
-        tx.delete(SESSIONS, live.session().id());
+    static void invalidate(Tx tx, SessionRow row) {
+        tx.delete(SESSIONS, row.session().id());
         tx.bumpIndex(SESSIONS.name());
     }
 }

@@ -52,8 +52,8 @@ public final class SessionTimers {
         try {
             return renewal.get();
         } finally {
-            SessionRow live = session(id);
-            long deadline = live == null ? 0 : time.getAsLong() + live.graceMillis();
+            SessionRow row = session(id);
+            long deadline = row == null ? 0 : time.getAsLong() + row.graceMillis();
             timers.merge(id, new Timer(-1, deadline), Timer::plus);
             removeIfUnused(id);
         }
@@ -69,8 +69,8 @@ public final class SessionTimers {
         timers.keySet().forEach(this::removeIfUnused);
         long now = time.getAsLong();
         return sessionsWithTtl()
-                .filter(live -> deadline(live) <= now)
-                .map(live -> live.session().id())
+                .filter(row -> deadline(row) <= now)
+                .map(row -> row.session().id())
                 .toList();
     }
 
@@ -81,15 +81,15 @@ public final class SessionTimers {
 
     private Stream<SessionRow> sessionsWithTtl() {
         return store.current().table(SessionTable.SESSIONS).rows().values().stream()
-                .filter(live -> live.graceMillis() > 0);
+                .filter(row -> row.graceMillis() > 0);
     }
 
-    private long deadline(SessionRow live) {
-        Timer timer = timers.get(live.session().id());
+    private long deadline(SessionRow row) {
+        Timer timer = timers.get(row.session().id());
         if (timer == null) {
-            return live.deadline();
+            return row.deadline();
         }
-        return timer.renewals() > 0 ? Long.MAX_VALUE : Math.max(live.deadline(), timer.deadline());
+        return timer.renewals() > 0 ? Long.MAX_VALUE : Math.max(row.deadline(), timer.deadline());
     }
 
     private @Nullable SessionRow session(String id) {

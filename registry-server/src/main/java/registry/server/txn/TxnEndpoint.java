@@ -35,9 +35,9 @@ import registry.server.state.Tx;
 public record TxnEndpoint(
         Proposer proposer,
         Consensus consensus,
-        RegistrationValidator rules,
+        RegistrationValidator validator,
         RequestLimits limits,
-        boolean listsKeys) {
+        boolean keyListPolicy) {
 
     /** The internal route that applies the {@link Txn} in the body, which must contain a write. */
     public static final ServerRoute<TxnEndpoint> APPLY =
@@ -51,18 +51,18 @@ public record TxnEndpoint(
     public static final List<ServerRoute<TxnEndpoint>> ROUTES = List.of(APPLY, READ);
 
     /** The maximum size of the results of a transaction that contains a write. */
-    private static final long MAX_READ = 1 << 20;
+    private static final long MAX_RESULT_BYTES = 1 << 20;
 
-    private static final long ROW_BYTES = 200;
+    private static final long ROW_OVERHEAD_BYTES = 200;
 
     private ApiResponse write(State state, Authorizer caller, ServerRequest request) {
-        Txn wanted = parse(request.body());
-        if (!wanted.writes()) {
+        Txn requested = parse(request.body());
+        if (!requested.writes()) {
             // Reads need no permission, so any client could otherwise append to the Raft log.
             throw ApiException.badRequest(
                     "transaction has no write operations: send it as " + READ.name());
         }
-        TxnResult result = run(state, caller, wanted, txn -> apply(state, caller, request, txn));
+        TxnResult result = run(state, caller, requested, txn -> apply(state, caller, request, txn));
         return ApiResponse.json(request, result).withStatus(statusOf(result));
     }
 
@@ -72,7 +72,7 @@ public record TxnEndpoint(
         long contact = isStale ? consensus.lastContactMillis() : 0;
         return ReadPlan.now((state, caller) -> {
             TxnResult result = run(state, caller, parse(request.body()), txn -> read(state, txn));
-            return answer(request, result, contact);
+            return readResponse(request, result, contact);
         });
     }
 
@@ -84,7 +84,7 @@ public record TxnEndpoint(
 
     private TxnResult run(
             State state, Authorizer caller, Txn txn, Function<Txn, TxnResult> transaction) {
-        return new TxnPermissions(listsKeys).run(state, caller, txn, transaction);
+        return new TxnPermissions(keyListPolicy).run(state, caller, txn, transaction);
     }
 
     private static int statusOf(TxnResult result) {
@@ -92,7 +92,7 @@ public record TxnEndpoint(
     }
 
     /** The response to a read-only transaction, which adds query metadata to the result. */
-    private record Read(
+    private record ReadResponse(
             @JsonUnwrapped TxnResult result,
             long index,
             long lastContact,
@@ -100,10 +100,10 @@ public record TxnEndpoint(
             String consistencyLevel,
             boolean notModified) {}
 
-    private ApiResponse answer(ServerRequest request, TxnResult result, long contactMillis) {
+    private ApiResponse readResponse(ServerRequest request, TxnResult result, long contactMillis) {
         boolean knownLeader = !consensus.leaderId().isEmpty();
         long contact = TimeUnit.MILLISECONDS.toNanos(contactMillis);
-        var read = new Read(result, 0, contact, knownLeader, "", false);
+        var read = new ReadResponse(result, 0, contact, knownLeader, "", false);
         return ApiResponse.json(ByteArrays.NONE)
                 .withContent(out -> request.writeJson(read, out))
                 .withStatus(statusOf(result))
@@ -126,7 +126,8 @@ public record TxnEndpoint(
         if (txn.ops().stream()
                 .anyMatch(op -> op.kv() != null && op.kv().verb().startsWith("get"))) {
             TxnResult trial = TxnExecutor.run(new Tx(state, state.index(), state.time()), complete);
-            if (ReadThrottle.run(request, throttle -> readsTooMuch(trial, caller, throttle))) {
+            if (ReadThrottle.run(
+                    request, throttle -> exceedsResultLimit(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
                         "A transaction with writes may read at most 1 MB; use a read-only "
@@ -141,16 +142,16 @@ public record TxnEndpoint(
      * #MAX_RESULT_BYTES}. Hidden rows do not count, because the limit would otherwise reveal their
      * existence and size.
      */
-    private static boolean readsTooMuch(
+    private static boolean exceedsResultLimit(
             TxnResult result, Authorizer caller, ReadThrottle throttle) {
         long bytes = 0;
         for (Row row : result.results() == null ? List.<Row>of() : result.results()) {
             throttle.countRow();
             if (TxnPermissions.isVisible(caller, row)) {
                 byte[] value = row.kv() == null ? null : row.kv().value();
-                bytes += ROW_BYTES + (value == null ? 0 : value.length);
+                bytes += ROW_OVERHEAD_BYTES + (value == null ? 0 : value.length);
             }
-            if (bytes > MAX_READ) {
+            if (bytes > MAX_RESULT_BYTES) {
                 return true;
             }
         }
@@ -187,29 +188,34 @@ public record TxnEndpoint(
             throw ApiException.rejected("Must provide key");
         }
         Txn.NodeOp node = op.node();
-        if (node != null && puts(node.verb())) {
-            node = new Txn.NodeOp(node.verb(), rules.complete(node.node()));
+        if (node != null && isUpsert(node.verb())) {
+            node = new Txn.NodeOp(node.verb(), validator.complete(node.node()));
         }
-        Txn.ServiceOp of = op.service();
-        if (of != null && puts(of.verb())) {
-            of = new Txn.ServiceOp(of.verb(), of.node(), rules.complete(of.node(), of.service()));
+        Txn.ServiceOp service = op.service();
+        if (service != null && isUpsert(service.verb())) {
+            service =
+                    new Txn.ServiceOp(
+                            service.verb(),
+                            service.node(),
+                            validator.complete(service.node(), service.service()));
         }
         Txn.CheckOp check = op.check();
-        if (check != null && puts(check.verb())) {
+        if (check != null && isUpsert(check.verb())) {
             String type = check.check().type();
             check =
                     new Txn.CheckOp(
                             check.verb(),
-                            rules.complete(check.check().node(), check.check())
+                            validator
+                                    .complete(check.check().node(), check.check())
                                     // Unlike a registration, a transaction does not derive the
                                     // type from the definition.
                                     .with(c -> c.type = type));
         }
-        return new Txn.Op(op.kv(), node, of, check);
+        return new Txn.Op(op.kv(), node, service, check);
     }
 
     /** Returns whether a catalog verb creates or updates its object. */
-    private static boolean puts(String verb) {
+    private static boolean isUpsert(String verb) {
         return verb.equals("set") || verb.equals("cas");
     }
 }

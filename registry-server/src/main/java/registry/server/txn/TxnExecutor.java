@@ -44,11 +44,11 @@ final class TxnExecutor {
     }
 
     static TxnResult run(Tx tx, Txn txn) {
-        var steps = new TxnExecutor(tx);
+        var executor = new TxnExecutor(tx);
         var failures = new ArrayList<Failure>();
         for (int i = 0; i < txn.ops().size(); i++) {
             try {
-                steps.run(txn.ops().get(i));
+                executor.run(txn.ops().get(i));
                 tx.settle();
             } catch (ApiException e) {
                 failures.add(new Failure(i, e.text()));
@@ -58,7 +58,7 @@ final class TxnExecutor {
             // Streams are concatenated because iterating over flatMap would buffer all rows of an
             // operation.
             return TxnResult.succeeded(() ->
-                    steps.results.stream()
+                    executor.results.stream()
                             .map(Supplier::get)
                             .reduce(Stream.empty(), Stream::concat)
                             .iterator());
@@ -72,7 +72,7 @@ final class TxnExecutor {
             run(op.kv());
         } else if (op.node() != null) {
             Node node = op.node().node();
-            Node known = stored(node);
+            Node existing = stored(node);
             run(
                     op.node().verb(),
                     "node " + quoted(node.node()),
@@ -80,7 +80,7 @@ final class TxnExecutor {
                     () -> Optional.ofNullable(stored(node)).map(Row::of),
                     changes -> changes.put(node),
                     new CatalogDeregistration(
-                            "", known == null ? node.node() : known.node(), "", ""));
+                            "", existing == null ? node.node() : existing.node(), "", ""));
         } else if (op.service() != null) {
             String node = op.service().node();
             NodeService service = op.service().service();
@@ -156,10 +156,10 @@ final class TxnExecutor {
     }
 
     /** Returns the stored node by ID if one is given, and otherwise by name. */
-    private @Nullable Node stored(Node wanted) {
-        return wanted.id().isEmpty()
-                ? CatalogTable.node(tx, wanted.node())
-                : CatalogTable.nodeById(tx, wanted.id());
+    private @Nullable Node stored(Node requested) {
+        return requested.id().isEmpty()
+                ? CatalogTable.node(tx, requested.node())
+                : CatalogTable.nodeById(tx, requested.id());
     }
 
     private void run(Txn.Kv op) {
@@ -237,10 +237,10 @@ final class TxnExecutor {
         }
     }
 
-    private KvPair required(Txn.Kv op, String doing) {
+    private KvPair required(Txn.Kv op, String errorPrefix) {
         KvPair pair = KvTable.get(tx, op.key());
         if (pair == null) {
-            throw ApiException.rejected("%skey %s doesn't exist", doing, quoted(op.key()));
+            throw ApiException.rejected("%skey %s doesn't exist", errorPrefix, quoted(op.key()));
         }
         return pair;
     }
@@ -249,9 +249,9 @@ final class TxnExecutor {
      * Applies a write and adds the pair to the results without its value, which the client already
      * has.
      */
-    private void write(Txn.Kv op, Verb verb, String otherwise) {
+    private void write(Txn.Kv op, Verb verb, String failureMessage) {
         if (!apply(op, verb)) {
-            throw ApiException.rejected(otherwise);
+            throw ApiException.rejected(failureMessage);
         }
         KvPair pair = KvTable.get(tx, op.key());
         if (pair != null) {

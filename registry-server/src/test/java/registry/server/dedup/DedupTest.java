@@ -154,10 +154,10 @@ class DedupTest {
 
     @Test
     void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
-        List<CachedResults.Done> window =
+        List<CachedResults.CompletedCommand> window =
                 LongStream.rangeClosed(1, RequestId.WINDOW)
                         .mapToObj(number ->
-                                new CachedResults.Done(
+                                new CachedResults.CompletedCommand(
                                         number, 0, StoredResult.of(true, ResultType.BOOLEAN)))
                         .toList();
         int bytes = window.size() * StoredResult.OVERHEAD_BYTES;

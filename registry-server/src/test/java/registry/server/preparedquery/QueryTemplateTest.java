@@ -24,7 +24,7 @@ class QueryTemplateTest {
 
     private static PreparedQuery.ServiceQuery fill(
             String name, String template, String service, String asked) {
-        return QueryTemplate.compile(query(name, template, service)).fill(asked).service();
+        return QueryTemplate.compile(query(name, template, service)).render(asked).service();
     }
 
     @ParameterizedTest
@@ -120,7 +120,7 @@ class QueryTemplateTest {
         Assertions.assertTimeoutPreemptively(
                 Duration.ofSeconds(5),
                 () ->
-                        assertThat(queryTemplate.fill("a".repeat(254) + "b").service().service())
+                        assertThat(queryTemplate.render("a".repeat(254) + "b").service().service())
                                 .isEqualTo("."));
     }
 
