@@ -215,11 +215,13 @@ final class HealthSummaryFaultsIT {
     @Test
     void aNodeDies() throws Exception {
         other.kill();
-        notice(
-                "zoo is down",
-                CRITICAL,
-                "c2 is unreachable: zoo is down; shop has fewer healthy instances",
-                "To remove the node permanently: registry force-leave c2");
+        notice("zoo is down", CRITICAL, "c2 is unreachable", "registry force-leave c2");
+        browser.awaitTexts(
+                ".effects a",
+                "zoo is down: 0 of 1 instance passing",
+                "shop is degraded: 1 of 2 instances passing");
+        assertThat(here.cli("status").all())
+                .contains("zoo is down; shop has fewer healthy instances");
         other.restart();
     }
 

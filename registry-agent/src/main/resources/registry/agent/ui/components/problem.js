@@ -62,7 +62,7 @@ function describeCause(cause) {
     if (checkStatus(cause) === 'maintenance') {
         return `In maintenance: ${Output}`;
     }
-    const prefix = Changes > 0 ? `${Changes} changes in the last minute: ` : '';
+    const prefix = Changes > 0 ? `${Changes} changes in a minute: ` : '';
     return prefix + (Output || `${Name} has no output yet`);
 }
 
