@@ -138,7 +138,7 @@ class ConsulStateTest {
     void theReportSaysWhatWasTakenAndWhatNot() throws Exception {
         assertThat(ConsulFiles.convert(ConsulFiles.archive("plain")).report().text())
                 .isEqualTo(
-                        "Taken from Consul: keys: 308, nodes whose agents are awaited: 1, nodes without an agent: 1,"
+                        "Imported from Consul: keys: 308, nodes whose agents have not joined yet: 1, nodes without an agent: 1,"
                                 + " prepared queries: 2, services: 3, sessions: 2");
         assertThat(ConsulFiles.convert(ConsulFiles.archive("acl")).report().text())
                 .endsWith("sessions: 2, tokens: 4");
@@ -168,7 +168,7 @@ class ConsulStateTest {
             Path cut = changed(Arrays.copyOf(whole, length));
             assertThat(ConsulState.isAt(cut)).isTrue();
             assertThatThrownBy(() -> ConsulState.open(cut))
-                    .hasMessageStartingWith("the snapshot of Consul is cut off");
+                    .hasMessageStartingWith("the Consul snapshot is truncated");
         }
         for (int at = 400; at < whole.length - 8; at += 401) {
             byte[] flipped = whole.clone();
@@ -179,7 +179,7 @@ class ConsulStateTest {
                         .as("byte %d", at)
                         .isInstanceOf(IOException.class)
                         .hasMessageMatching(
-                                "the snapshot of Consul is (damaged|cut off): .*|this is no snapshot of Consul: .*");
+                                "the Consul snapshot is (corrupt|truncated): .*|not a Consul snapshot: .*");
             }
         }
     }
@@ -199,14 +199,14 @@ class ConsulStateTest {
         Path edited = changed(out.toByteArray());
         assertThatThrownBy(() -> ConsulState.open(edited))
                 .hasMessage(
-                        "the snapshot of Consul is damaged: the checksum of state.bin does not match");
+                        "the Consul snapshot is corrupt: the checksum of state.bin does not match");
     }
 
     @Test
     void anotherTarIsNoSnapshot() {
         Path other = Path.of("src/test/resources/consul/plain-data-dir.tar.gz");
         assertThatThrownBy(() -> ConsulState.open(other))
-                .hasMessageStartingWith("this is no snapshot of Consul: the archive has a file \"");
+                .hasMessageStartingWith("not a Consul snapshot: unexpected file \"");
     }
 
     @Test
@@ -223,6 +223,6 @@ class ConsulStateTest {
                         StateFile.read(
                                 new ByteArrayInputStream(new byte[] {(byte) 0x80, 1}),
                                 (type, value, bytes) -> {}))
-                .hasMessageStartingWith("this is no snapshot of Consul");
+                .hasMessageStartingWith("not a Consul snapshot");
     }
 }

@@ -21,10 +21,11 @@ import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 
 /**
- * One agent of the packaged launcher, with ports and a data directory of its own; its process may
- * be ended and started again. {@code start} and {@code restart} return when it leads itself and
- * knows its own node. Not for several threads at once, except {@link #client}, {@link #http} and
- * {@link #log}.
+ * An agent that runs as a process of the packaged distribution, with its own ports and data
+ * directory. The process can be stopped and restarted. {@link Builder#start} and {@link #restart}
+ * block until the agent {@linkplain #isReady is ready}.
+ *
+ * <p>This class is not thread-safe, except for {@link #client}, {@link #http} and {@link #log}.
  */
 public final class AgentProcess implements AutoCloseable {
     private static final Duration READY = Duration.ofMinutes(3);
@@ -42,7 +43,7 @@ public final class AgentProcess implements AutoCloseable {
     private @Nullable Process process;
     private boolean endExpected;
 
-    /** How an agent is to be started; see {@link #agent}. */
+    /** A builder for an agent's configuration and command line. See {@link #agent}. */
     public static final class Setup {
         private final Map<String, Object> config = new LinkedHashMap<>();
         private final List<String> arguments = new ArrayList<>();
@@ -63,26 +64,23 @@ public final class AgentProcess implements AutoCloseable {
             config.put("log_level", "info");
         }
 
-        /**
-         * Sets one key of the configuration file, replacing what is there; ports may be given this
-         * way too.
-         */
+        /** Sets a top-level key of the configuration file, replacing any previous value. */
         public Setup with(String key, Object value) {
             config.put(key, value);
             return this;
         }
 
-        /** The secret of the token that {@link AgentProcess#client} sends. */
+        /** Sets the secret ID of the ACL token that {@link AgentProcess#client} sends. */
         public Setup token(String secret) {
             token = secret;
             return this;
         }
 
         /**
-         * Refuses what no token allows.
+         * Enables ACLs with the default policy {@code deny}.
          *
-         * @param use a key of {@code acl.tokens}
-         * @param secret its value, which {@link AgentProcess#client} sends
+         * @param tokenType a key of {@code acl.tokens}, such as {@code initial_management}
+         * @param secret the token's secret ID, which {@link AgentProcess#client} also sends
          */
         public Setup denyByDefault(String use, String secret) {
             var acl = new LinkedHashMap<String, Object>();
@@ -92,54 +90,60 @@ public final class AgentProcess implements AutoCloseable {
             return with("acl", acl).token(secret);
         }
 
-        /** Leaves a key out of the configuration file that would be there by default. */
+        /**
+         * Removes a key from the configuration file, such as one that this builder sets by default.
+         */
         public Setup without(String key) {
             config.remove(key);
             return this;
         }
 
-        /** Where this JVM reaches the HTTP API, when that is not its port of 127.0.0.1. */
+        /**
+         * Sets the address at which this JVM reaches the HTTP API. The default is the agent's HTTP
+         * port on 127.0.0.1.
+         */
         Setup reachedAt(String host, int port) {
             api = URI.create("http://" + host + ":" + port);
             return this;
         }
 
-        /** Adds words to the command line behind {@code agent -config-file FILE}. */
+        /** Appends command-line arguments after {@code agent -config-file FILE}. */
         public Setup arguments(String... words) {
             arguments.addAll(List.of(words));
             return this;
         }
 
-        /** Sets a variable of the process. */
+        /** Sets an environment variable of the process. */
         public Setup environment(String name, String value) {
             environment.put(name, value);
             return this;
         }
 
-        /** What to put before the command, such as the words of a {@link Sandbox}. */
+        /** Sets a command prefix, such as {@link Sandbox#commandPrefix}. */
         public Setup behind(List<String> words) {
             prefix = List.copyOf(words);
             return this;
         }
 
-        /**
-         * Starts this program in the place of {@code bin/registry}, for instance a symlink to it.
-         */
+        /** Sets the executable to run instead of {@code bin/registry}, such as a symlink to it. */
         public Setup command(Path program) {
             command = program;
             return this;
         }
 
         /**
-         * A data directory that is kept when the agent is closed; without it a temporary one is
-         * used and removed.
+         * Sets a data directory that is kept when the agent is closed. By default, the agent uses a
+         * temporary directory that is deleted.
          */
         public Setup dataDir(Path folder) {
             dataDir = folder;
             return this;
         }
 
-        /** Five ports instead of free ones: HTTP, DNS, gossip, server, WAN gossip. */
+        /**
+         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. Free
+         * ports are used unless exactly five are given.
+         */
         public Setup ports(int... five) {
             ports = five.clone();
             return this;
@@ -150,7 +154,7 @@ public final class AgentProcess implements AutoCloseable {
             return new AgentProcess(this);
         }
 
-        /** Starts the agent and waits until it is ready. */
+        /** Starts the agent and blocks until it is ready. */
         public AgentProcess start() {
             AgentProcess agent = prepare();
             try {
@@ -181,11 +185,14 @@ public final class AgentProcess implements AutoCloseable {
             URI local = URI.create("http://127.0.0.1:" + ports[0]);
             client = new RegistryClient(setup.api == null ? local : setup.api, setup.token);
         } catch (IOException e) {
-            throw new IllegalStateException("cannot prepare an agent", e);
+            throw new IllegalStateException("failed to create the agent's files", e);
         }
     }
 
-    /** Changes a key of the configuration file; the process is to be started again for it. */
+    /**
+     * Changes a key of the configuration file. The change takes effect when the agent restarts or
+     * reloads its configuration.
+     */
     public void reconfigure(String key, Object value) {
         setup.config.put(key, value);
         try {
@@ -193,28 +200,32 @@ public final class AgentProcess implements AutoCloseable {
                     configFile,
                     JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
         } catch (IOException e) {
-            throw new IllegalStateException("cannot write " + configFile, e);
+            throw new IllegalStateException("failed to write " + configFile, e);
         }
     }
 
-    /** Sets a variable of the process from the next start on. */
+    /** Sets an environment variable for subsequent starts of the process. */
     public void environment(String variable, String value) {
         setup.environment.put(variable, value);
     }
 
-    /** Takes another program in the place of {@code bin/registry} from the next start on. */
+    /** Sets the executable to run instead of {@code bin/registry} for subsequent starts. */
     public void command(Path program) {
         setup.command = program;
     }
 
-    /** A single server named n1 on free ports of 127.0.0.1, unless told otherwise. */
+    /**
+     * Returns a builder whose defaults describe a single server named {@code n1} on free ports of
+     * 127.0.0.1.
+     */
     public static Setup agent() {
         return new Setup();
     }
 
     /**
-     * Starts the process, which must not run, on the data directory as it is, and waits until the
-     * agent is ready.
+     * Starts the process on its existing data directory and blocks until the agent is ready.
+     *
+     * @throws IllegalStateException if the process is already running
      */
     public AgentProcess restart() {
         spawn();
@@ -222,10 +233,14 @@ public final class AgentProcess implements AutoCloseable {
         return this;
     }
 
-    /** Starts the process and waits for nothing. */
+    /**
+     * Starts the process without waiting for the agent to become ready.
+     *
+     * @throws IllegalStateException if the process is already running
+     */
     public Process spawn() {
         if (isAlive()) {
-            throw new IllegalStateException("still runs as " + pid());
+            throw new IllegalStateException("agent is already running with PID " + pid());
         }
         var command = new ArrayList<>(setup.prefix);
         command.addAll(
@@ -246,13 +261,15 @@ public final class AgentProcess implements AutoCloseable {
             CleanupReaper.kill(started);
             return started;
         } catch (IOException e) {
-            throw new IllegalStateException("cannot start " + command, e);
+            throw new IllegalStateException("failed to start " + command, e);
         }
     }
 
     /**
-     * Waits until the agent leads itself and its own node is passing in the catalogue; fails at
-     * once when it dies.
+     * Blocks until the agent {@linkplain #isReady is ready}.
+     *
+     * @throws AssertionError if the process exits, or if the agent is not ready within three
+     *     minutes
      */
     public void awaitReady() {
         try {
@@ -261,7 +278,7 @@ public final class AgentProcess implements AutoCloseable {
                     .pollDelay(Duration.ZERO)
                     .pollInterval(Duration.ofMillis(50))
                     .atMost(READY)
-                    .failFast("the agent ended", () -> !isAlive())
+                    .failFast("the agent exited", () -> !isAlive())
                     .until(this::isReady);
         } catch (ConditionTimeoutException | org.awaitility.core.TerminalFailureException e) {
             throw new AssertionError(
@@ -274,7 +291,10 @@ public final class AgentProcess implements AutoCloseable {
         }
     }
 
-    /** Whether it knows a leader and shows its own node as alive. */
+    /**
+     * Returns whether the agent knows a leader and the catalog has a passing check for its node,
+     * which must also have a {@code serfHealth} check.
+     */
     public boolean isReady() {
         try {
             var leader = client.get("/v1/status/leader", ASK);
@@ -297,15 +317,21 @@ public final class AgentProcess implements AutoCloseable {
         return process != null && process.isAlive();
     }
 
-    /** Whether the process has ended though nobody here had a hand in it. */
+    /**
+     * Returns whether the process has exited without a call to {@link #kill} or {@link #awaitExit}.
+     */
     public boolean endedByItself() {
         return process != null && !process.isAlive() && !endExpected;
     }
 
-    /** The process as it was started last. */
+    /**
+     * Returns the most recently started process.
+     *
+     * @throws IllegalStateException if the agent has never been started
+     */
     public Process process() {
         if (process == null) {
-            throw new IllegalStateException("not started");
+            throw new IllegalStateException("agent has not been started");
         }
         return process;
     }
@@ -314,14 +340,12 @@ public final class AgentProcess implements AutoCloseable {
         return process().pid();
     }
 
-    /** CPU and memory until now. */
+    /** Returns the CPU time and resident memory of the process. */
     public ProcessStats figures() {
         return ProcessStats.of(pid());
     }
 
-    /**
-     * Ends the process as a crash does, without any of its own doing, and waits until it is gone.
-     */
+    /** Simulates a crash by sending SIGKILL, and blocks until the process has exited. */
     public void kill() {
         if (isAlive()) {
             endExpected = true;
@@ -330,7 +354,10 @@ public final class AgentProcess implements AutoCloseable {
         awaitExit(END);
     }
 
-    /** Sends a signal by name, such as {@code HUP}; after {@code STOP} no thread runs any more. */
+    /**
+     * Sends a signal by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have
+     * stopped.
+     */
     public void signal(String name) {
         Launcher.Result result =
                 Launcher.run(List.of("kill", "-" + name, Long.toString(pid())), Map.of(), "");
@@ -346,7 +373,10 @@ public final class AgentProcess implements AutoCloseable {
         }
     }
 
-    /** The kernel stops the threads one after the other, some after kill(2) has returned. */
+    /**
+     * Returns whether all threads are stopped. The kernel stops them one by one, some after kill(2)
+     * has returned.
+     */
     private boolean isStopped() throws IOException {
         try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid() + "/task"))) {
             for (Path thread : threads.toList()) {
@@ -359,25 +389,32 @@ public final class AgentProcess implements AutoCloseable {
         return true;
     }
 
-    /** Exit code of the process, which must end within {@code patience}. */
+    /**
+     * Waits for the process to exit and returns its exit code.
+     *
+     * @throws AssertionError if the process is still running after {@code timeout}
+     */
     public int awaitExit(Duration patience) {
         endExpected = true;
         try {
             return Launcher.exitOf(process(), patience);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while an agent was to end", e);
+            throw new IllegalStateException("interrupted while waiting for the agent to exit", e);
         } catch (AssertionError e) {
             throw new AssertionError(e.getMessage() + "\n" + logTail(), e);
         }
     }
 
-    /** Its HTTP API. */
+    /** Returns a client for the agent's HTTP API. */
     public RegistryClient client() {
         return client;
     }
 
-    /** Host and port of its HTTP API, as {@code -http-addr} and CONSUL_HTTP_ADDR want it. */
+    /**
+     * Returns the HTTP API's address as {@code host:port}, the format of {@code -http-addr} and
+     * {@code CONSUL_HTTP_ADDR}.
+     */
     public String http() {
         return client.agent().getAuthority();
     }
@@ -390,29 +427,32 @@ public final class AgentProcess implements AutoCloseable {
         return dataDir;
     }
 
-    /** A temporary folder of this agent, removed with it; holds its configuration and log. */
+    /**
+     * Returns the temporary directory that contains the agent's configuration file and log. It is
+     * deleted on {@link #close}.
+     */
     public Path folder() {
         return folder;
     }
 
-    /** Runs {@code registry ARGS} against this agent to its end. */
+    /** Runs {@code registry ARGS} against this agent and waits for the command to exit. */
     public Launcher.Result cli(String... args) {
         return Launcher.run(http(), args);
     }
 
-    /** All that its processes have printed. */
+    /** Returns the combined standard output and standard error of all runs of this agent. */
     public String log() {
         try {
             return new String(Files.readAllBytes(log), UTF_8);
         } catch (IOException e) {
-            throw new IllegalStateException("cannot read " + log, e);
+            throw new IllegalStateException("failed to read " + log, e);
         }
     }
 
-    /** The last lines of {@link #log}, to be shown with a failure. */
+    /** Returns the last lines of the {@link #log}, for use in a failure message. */
     public String logTail() {
         List<String> lines = log().lines().toList();
-        return "--- the end of "
+        return "--- last lines of "
                 + log
                 + ":\n"
                 + String.join(
@@ -446,7 +486,7 @@ public final class AgentProcess implements AutoCloseable {
                 Files.deleteIfExists(file);
             }
         } catch (IOException e) {
-            throw new IllegalStateException("cannot remove " + root, e);
+            throw new IllegalStateException("failed to delete " + root, e);
         }
     }
 }

@@ -11,11 +11,16 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A process that undoes what this JVM has made, last thing first, as soon as the JVM is gone,
- * however it ended: a test that is killed leaves no processes, disks or networks behind.
+ * A helper process that runs cleanup commands in reverse order when this JVM exits. It also runs if
+ * the JVM is killed, so an aborted test leaves no processes, mounts or network namespaces behind.
+ * This class is thread-safe.
  */
 public final class CleanupReaper {
-    /** Its standard input ends with this JVM. A session of its own: Ctrl-C is not for it. */
+    /**
+     * The reaper's script. It reads commands until standard input is closed, which happens when
+     * this JVM exits. It runs in a separate session and ignores signals, so that it survives
+     * Ctrl-C.
+     */
     private static final String SCRIPT =
             """
             trap '' INT TERM HUP
@@ -29,8 +34,8 @@ public final class CleanupReaper {
     private CleanupReaper() {}
 
     /**
-     * Puts a line of shell on the list. It is run even when its matter is long settled, so it must
-     * do nothing then.
+     * Registers a one-line shell command to run on exit. The command runs even if the resource has
+     * already been released, so it must be idempotent.
      */
     static synchronized void undo(String line) {
         try {
@@ -49,7 +54,7 @@ public final class CleanupReaper {
         }
     }
 
-    /** Has this process killed. */
+    /** Kills the process when this JVM exits, unless its PID has been reused. */
     public static void kill(Process process) {
         undo(
                 "[ \"$(%s)\" = %s ] && kill -9 %d"
@@ -60,12 +65,15 @@ public final class CleanupReaper {
                                 process.pid()));
     }
 
-    /** Has this folder, whose name no other will have, removed. */
+    /** Deletes the file or directory when this JVM exits. The path must be unique to this JVM. */
     static void remove(Path folder) {
         undo("rm -rf --one-file-system '" + folder + "'");
     }
 
-    /** When a process began, as the kernel counts it; nothing when it has ended already. */
+    /**
+     * Returns the start time of a process in clock ticks since boot, or {@code "-"} if the process
+     * has exited.
+     */
     static String began(long pid) {
         try {
             String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));

@@ -17,11 +17,14 @@ import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Servers and client agents as processes of the packaged launcher, each in a network of its own,
- * and faults of these networks. Where namespaces are not allowed the nodes share the loopback, each
- * with an address of its own, which is said on standard error and leaves out the faults of the
- * network; root on a build server gets no such thing but a failure. Not for several threads at
- * once, except the nodes' clients.
+ * A test cluster with network fault injection. Each server and client agent is a process of the
+ * packaged distribution in its own network namespace.
+ *
+ * <p>If network namespaces are unavailable, each node gets its own loopback address instead. A
+ * warning is then printed to standard error, and network faults cannot be injected. This fallback
+ * is an error when running as root in CI.
+ *
+ * <p>This class is not thread-safe, but the nodes' HTTP clients are.
  */
 public final class Cluster implements AutoCloseable {
     private static final Duration READY = Duration.ofSeconds(180);
@@ -37,7 +40,7 @@ public final class Cluster implements AutoCloseable {
     private int addedHosts;
     private int preparedGuests;
 
-    /** What to start; see {@link Cluster#of}. */
+    /** A builder for a cluster. See {@link Cluster#of}. */
     public static final class Plan {
         private final int servers;
         private final Map<String, Object> config = new LinkedHashMap<>();
@@ -53,15 +56,15 @@ public final class Cluster implements AutoCloseable {
             this.servers = servers;
         }
 
-        /** Adds so many client agents. */
+        /** Sets the number of client agents. */
         public Plan clients(int count) {
             clients = count;
             return this;
         }
 
         /**
-         * Prepares so many more servers, which expect nobody and are started by whoever wants them;
-         * their names follow those of the others.
+         * Sets the number of additional servers that are prepared but not started. They have no
+         * {@code bootstrap_expect} and are numbered after the initial servers.
          */
         public Plan later(int servers) {
             later = servers;
@@ -74,21 +77,21 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /** The secret of the token that {@link Node#client} sends. */
+        /** Sets the secret ID of the ACL token that {@link Node#client} sends. */
         public Plan token(String secret) {
             token = secret;
             return this;
         }
 
-        /** Sets a variable of every node's process. */
+        /** Sets an environment variable of every node's process. */
         public Plan environment(String variable, String value) {
             environment.put(variable, value);
             return this;
         }
 
         /**
-         * Gives each node a disk of its own, which may be filled and loses what was not synced when
-         * its power is cut. Needs root.
+         * Gives each node its own {@link CrashableDisk} of the given size, for disk-full and
+         * power-loss tests. Requires root.
          */
         public Plan disks(int mebibytes) {
             diskMebibytes = mebibytes;
@@ -96,21 +99,23 @@ public final class Cluster implements AutoCloseable {
         }
 
         /**
-         * Gives each node a clock of its own, which may be set wrong; see {@link
-         * Cluster#hasClocks}.
+         * Gives each node its own wall clock, for clock skew tests. See {@link Cluster#hasClocks}.
          */
         public Plan clocks() {
             clocks = true;
             return this;
         }
 
-        /** Puts the nodes on the loopback even where networks can be made. */
+        /** Runs the nodes on loopback addresses even if network namespaces are available. */
         public Plan onLoopback() {
             onLoopback = true;
             return this;
         }
 
-        /** Starts all nodes at once and waits until each is ready. */
+        /**
+         * Starts the initial servers and the client agents concurrently, and blocks until all are
+         * ready.
+         */
         public Cluster start() {
             Cluster cluster = prepare();
             try {
@@ -125,7 +130,7 @@ public final class Cluster implements AutoCloseable {
             }
         }
 
-        /** Prepares all nodes and starts none. */
+        /** Prepares all nodes without starting them. */
         public Cluster prepare() {
             int size = servers + later + clients;
             var cluster = new Cluster(onLoopback ? null : openNetwork(size));
@@ -147,7 +152,10 @@ public final class Cluster implements AutoCloseable {
         this.network = network;
     }
 
-    /** So many servers, named s1, s2 and so on; clients are c1, c2 and so on. */
+    /**
+     * Returns a builder for a cluster with the given number of servers. Servers are named s1, s2
+     * and so on, and client agents c1, c2 and so on.
+     */
     public static Plan of(int servers) {
         return new Plan(servers);
     }
@@ -157,10 +165,13 @@ public final class Cluster implements AutoCloseable {
             return new Network(size);
         } catch (IOException e) {
             if (Sandbox.isRequired()) {
-                throw new AssertionError("root on a build server must be able to make networks", e);
+                throw new AssertionError(
+                        "failed to create network namespaces, which are required when running "
+                                + "as root in CI",
+                        e);
             }
             System.err.println(
-                    "nodes share the loopback, so no fault of the network can be had: "
+                    "using loopback addresses, so network faults cannot be injected: "
                             + e.getMessage());
             return null;
         }
@@ -185,7 +196,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * From a block of the loopback that no other JVM of the same tests has: theirs have other ids.
+     * Returns addresses from a loopback subnet. The subnet is derived from the PID and a reserved
+     * port, to avoid collisions with concurrent test JVMs.
      */
     private static List<String> loopback(int size) {
         String block =
@@ -324,17 +336,23 @@ public final class Cluster implements AutoCloseable {
                 .orElseThrow(() -> new IllegalArgumentException("no node \"" + name + "\""));
     }
 
-    /** Whether faults of the network can be had. */
+    /** Returns whether network faults can be injected. */
     public boolean hasNetwork() {
         return network != null;
     }
 
-    /** Whether clocks were asked for and can be had: they need a C compiler. */
+    /**
+     * Returns whether every node has its own wall clock. This requires {@link Builder#clocks} and a
+     * C compiler.
+     */
     public boolean hasClocks() {
         return nodes.stream().allMatch(Node::hasClock);
     }
 
-    /** The leader that most of the running servers name, if most of all servers name the same. */
+    /**
+     * Returns the leader that a majority of the servers report, or empty if there is no such
+     * majority. Servers from {@link Builder#later} count only while they are running.
+     */
     public Optional<Node> leader() {
         var votes = new LinkedHashMap<String, Integer>();
         for (Node server : servers()) {
@@ -369,7 +387,7 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** Waits for {@link #leader}. */
+    /** Blocks until there is a {@link #leader} and returns it. */
     public Node awaitLeader() {
         return Awaitility.await()
                 .pollDelay(Duration.ZERO)
@@ -379,7 +397,7 @@ public final class Cluster implements AutoCloseable {
                 .orElseThrow();
     }
 
-    /** Waits until every running node counts so many members alive. */
+    /** Blocks until every running node reports exactly this number of alive members. */
     public void awaitMembers(int alive) {
         Awaitility.await()
                 .pollDelay(Duration.ZERO)
@@ -388,7 +406,7 @@ public final class Cluster implements AutoCloseable {
                 .until(() -> allCount(alive));
     }
 
-    /** Whether every running node counts all nodes alive. */
+    /** Returns whether every running node reports all nodes as alive. */
     public boolean allKnowAll() {
         return allCount(nodes.size());
     }
@@ -415,19 +433,19 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** Loses all packets from one node to another; the other way they arrive. */
+    /** Drops all packets from one node to another. The opposite direction is not affected. */
     public void cut(Node from, Node to) {
         lose(from, to, 100);
     }
 
-    /** Loses so many per cent of the packets from one node to another. */
+    /** Drops a percentage of the packets from one node to another. */
     public void lose(Node from, Node to, int percent) {
         Network net = network();
         net.lose(from.address(), to.address(), percent);
         net.apply();
     }
 
-    /** Loses so many per cent of all packets between nodes, each way. */
+    /** Drops a percentage of the packets between all nodes, in both directions. */
     public void loseEverywhere(int percent) {
         Network net = network();
         for (Node from : nodes) {
@@ -440,12 +458,12 @@ public final class Cluster implements AutoCloseable {
         net.apply();
     }
 
-    /** Parts these nodes from all others, both ways. */
+    /** Partitions these nodes from all other nodes and guests, in both directions. */
     public void isolate(Node... side) {
         isolate(List.of(side));
     }
 
-    /** Parts these nodes from all others, both ways. */
+    /** Partitions these nodes from all other nodes and guests, in both directions. */
     public void isolate(Collection<Node> side) {
         Network net = network();
         for (Node one : side) {
@@ -459,7 +477,7 @@ public final class Cluster implements AutoCloseable {
         net.apply();
     }
 
-    /** Loses every datagram, but no TCP. */
+    /** Drops all UDP traffic between nodes. TCP is not affected. */
     public void blockUdp() {
         Network net = network();
         nodes.forEach(node -> net.blockUdp(node.address()));
@@ -467,8 +485,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Closes port 8300 of these nodes to those, as a firewall does. Connections that those accept
-     * go on.
+     * Drops packets from the {@code sources} to port 8300 of the {@code targets}, as a firewall
+     * would. Connections in the opposite direction are not affected.
      */
     public void closePort(Collection<Node> at, Collection<Node> to) {
         Network net = network();
@@ -480,12 +498,12 @@ public final class Cluster implements AutoCloseable {
         net.apply();
     }
 
-    /** Lets every packet from this node and to it arrive so much later. */
+    /** Adds latency to every packet that this node sends or receives. */
     public void delay(Node node, Duration by) {
         network().delay(node.address(), by);
     }
 
-    /** Ends all faults of the network. */
+    /** Removes all network faults. */
     public void heal() {
         network().heal();
     }
@@ -493,18 +511,18 @@ public final class Cluster implements AutoCloseable {
     private Network network() {
         if (network == null) {
             throw new IllegalStateException(
-                    "the nodes share the loopback: no faults of the network");
+                    "cannot inject network faults: the nodes run on loopback addresses");
         }
         return network;
     }
 
-    /** {@code kill -9} of these nodes at once. */
+    /** Sends SIGKILL to all of these nodes, and then waits for them to exit. */
     public void kill(Collection<Node> victims) {
         victims.forEach(node -> node.agent().process().destroyForcibly());
         victims.forEach(Node::kill);
     }
 
-    /** Starts these nodes at once and waits until each is ready. */
+    /** Starts these nodes concurrently and blocks until all are ready. */
     public void restart(Collection<Node> stopped) {
         stopped.forEach(Node::spawn);
         try {
@@ -515,8 +533,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Cuts the power of these nodes at one moment: they end, and their disks hold what was synced.
-     * Needs {@link Plan#disks}.
+     * Simulates a simultaneous power loss on these nodes. Their processes are killed and their
+     * disks lose all data that was not fsynced. Requires {@link Builder#disks}.
      */
     public void cutPower(Collection<Node> victims) {
         victims.forEach(Node::pause);
@@ -533,7 +551,7 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** The ends of all logs, to be shown with a failure. */
+    /** Returns the last lines of every agent's log, for use in a failure message. */
     public String logTails() {
         return String.join(
                 "\n",
@@ -542,12 +560,12 @@ public final class Cluster implements AutoCloseable {
                         .toList());
     }
 
-    /** Nodes whose process has ended though no test has killed or stopped it. */
+    /** Returns the nodes whose process has exited without being killed or stopped by the test. */
     public List<Node> endedByThemselves() {
         return nodes.stream().filter(node -> node.agent().endedByItself()).toList();
     }
 
-    /** Kills all nodes and removes what was made for them. */
+    /** Kills all nodes and deletes their files, disks and network namespaces. */
     @Override
     public void close() {
         NodeLogs.closing(this);

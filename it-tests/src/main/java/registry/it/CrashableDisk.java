@@ -9,15 +9,15 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A small disk whose power can be cut: an ext4 file system in a file. What a process has written
- * but not synced is only in the kernel's memory, so a copy of that file, taken while the process
- * stands still, is what a machine finds after its power came back. Killing a process proves nothing
- * about this. Needs root and loop devices.
+ * An ext4 file system in an image file, for simulating power loss. Data that was written but not
+ * fsynced exists only in the page cache, so a copy of the image taken while the writers are stopped
+ * is what a host would find after a power loss. Killing a process does not test this, because the
+ * page cache survives. Requires root and loop devices.
  */
 public final class CrashableDisk implements AutoCloseable {
     /**
-     * Nothing is flushed by the kernel's own timers within a test: only what is synced gets to the
-     * disk.
+     * Mount options with a long journal commit interval, so that periodic commits do not hide a
+     * missing fsync.
      */
     private static final String MOUNT_OPTIONS = "loop,noatime,commit=300";
 
@@ -60,9 +60,9 @@ public final class CrashableDisk implements AutoCloseable {
     }
 
     /**
-     * Makes and mounts an empty disk.
+     * Creates and mounts an empty disk.
      *
-     * @throws IOException with the reason when this machine does not allow it
+     * @throws IOException if the disk cannot be created or mounted, for example without root
      */
     public static CrashableDisk ofMebibytes(int size) throws IOException {
         var disk = new CrashableDisk(Files.createTempDirectory("registry-power"));
@@ -80,14 +80,14 @@ public final class CrashableDisk implements AutoCloseable {
         }
     }
 
-    /** Where files on this disk go. */
+    /** Returns the mount point. */
     public Path folder() {
         return mountPoint;
     }
 
     /**
-     * Stops these processes at once, takes the disk as it is, ends them, and gives {@link #folder}
-     * back as the disk was then.
+     * Simulates a power loss: stops the agents, captures the disk image, kills the agents, and
+     * mounts the captured image at {@link #directory}.
      */
     public void cut(AgentProcess... agents) throws IOException {
         for (AgentProcess agent : agents) {
@@ -96,19 +96,22 @@ public final class CrashableDisk implements AutoCloseable {
         cutWithoutProcesses(() -> List.of(agents).forEach(AgentProcess::kill));
     }
 
-    /** The cut itself; {@code end} ends whatever has files open on the disk. */
+    /**
+     * Simulates a power loss. {@code closeFiles} runs after the image is captured and must close
+     * all open files on the disk.
+     */
     void cutWithoutProcesses(Runnable end) throws IOException {
         take();
         end.run();
         putBack();
     }
 
-    /** Takes the disk as it is now. */
+    /** Copies the current disk image. */
     void take() throws IOException {
         run("cp", "--sparse=always", image.toString(), left.toString());
     }
 
-    /** Makes the disk what was taken; nothing may have files open on it. */
+    /** Replaces the disk with the captured image. No files may be open on the disk. */
     void putBack() throws IOException {
         unmount();
         run("mv", left.toString(), image.toString());
@@ -150,7 +153,7 @@ public final class CrashableDisk implements AutoCloseable {
         run("mount", "-o", MOUNT_OPTIONS, image.toString(), mountPoint.toString());
     }
 
-    /** A process that was killed a moment ago may hold its files a moment longer. */
+    /** Unmounts the disk with retries, because a killed process may briefly keep its files open. */
     private void unmount() throws IOException {
         run("sh", "-c", UNMOUNT, "unmount", mountPoint.toString());
     }

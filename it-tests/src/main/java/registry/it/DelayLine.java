@@ -14,9 +14,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Two network devices in a namespace that are the ends of one slow wire: a frame that goes in at
- * one comes out at the other later. A process of its own carries them, since kernels seldom have
- * {@code netem}.
+ * A pair of TAP devices that adds latency: a frame written to one device is delivered to the other
+ * after a delay. A helper process forwards the frames, because {@code netem} is often unavailable.
  */
 final class DelayLine implements AutoCloseable {
     private final Process process;
@@ -28,9 +27,9 @@ final class DelayLine implements AutoCloseable {
     }
 
     /**
-     * Makes the devices.
+     * Creates the two devices and starts forwarding.
      *
-     * @param namespace file of the namespace
+     * @param namespace the file of the network namespace in which to create the devices
      */
     static DelayLine open(Path namespace, String one, String other) throws IOException {
         String script;
@@ -54,18 +53,19 @@ final class DelayLine implements AutoCloseable {
         var said = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
         if (!"ready".equals(said.readLine())) {
             line.close();
-            throw new IOException("no tap devices: python3 and /dev/net/tun are needed");
+            throw new IOException(
+                    "failed to create TAP devices: python3 and /dev/net/tun are required");
         }
         return line;
     }
 
-    /** What goes in from now on comes out so much later, behind what went in before. */
+    /** Sets the delay for subsequent frames. Frames are never reordered. */
     void set(Duration delay) throws IOException {
         delays.write((delay.toMillis() + "\n").getBytes(UTF_8));
         delays.flush();
     }
 
-    /** Removes the devices; what was on its way is lost. */
+    /** Removes the devices and drops any frames in flight. */
     @Override
     public void close() throws IOException {
         process.destroyForcibly();

@@ -16,9 +16,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * What a process takes for the time of day, which may be set forward or back while it runs. What
- * counts from a start, as timers do, is not touched: no machine sets that. Needs a C compiler, for
- * the few lines that are preloaded.
+ * A wall clock for a child process that can be moved forward or backward while the process runs.
+ * Monotonic clocks are not affected. Requires a C compiler to build the {@code LD_PRELOAD} library
+ * from {@code clock.c}.
  */
 final class FakeWallClock implements AutoCloseable {
     private final Path preloaded;
@@ -29,7 +29,7 @@ final class FakeWallClock implements AutoCloseable {
         this.ahead = ahead;
     }
 
-    /** One that is right; none where nothing can be compiled. */
+    /** Returns a clock with an offset of zero, or empty if the library cannot be compiled. */
     static Optional<FakeWallClock> open() throws IOException {
         if (Compiled.LIBRARY.isEmpty()) {
             return Optional.empty();
@@ -42,7 +42,7 @@ final class FakeWallClock implements AutoCloseable {
         return Optional.of(clock);
     }
 
-    /** Compiled once, when it is first wanted. */
+    /** A holder that compiles the library on first use. */
     private static final class Compiled {
         static final Optional<Path> LIBRARY = compile();
     }
@@ -73,12 +73,15 @@ final class FakeWallClock implements AutoCloseable {
         return result.exit() == 0 ? Optional.of(compiled) : Optional.empty();
     }
 
-    /** Variables of the process that is to see this clock. */
+    /** Returns the environment variables that make a process use this clock. */
     Map<String, String> environment() {
         return Map.of("LD_PRELOAD", preloaded.toString(), "REGISTRY_IT_CLOCK", ahead.toString());
     }
 
-    /** Sets it so far ahead of the right time, or behind; seen at once. */
+    /**
+     * Sets the offset from the real time, truncated to seconds. A negative offset moves the clock
+     * backward. The change takes effect immediately.
+     */
     void set(Duration by) {
         ByteBuffer seconds =
                 ByteBuffer.allocate(Long.BYTES)

@@ -11,20 +11,24 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The unpacked distribution and its commands. It lies where the system property {@code
- * registry.home} says, by default in {@code target/registry} of the build.
+ * Utilities for running the commands of the unpacked distribution. The system property {@code
+ * registry.home} gives its location, which defaults to the build's {@code target/registry}.
  */
 public final class Launcher {
     private Launcher() {}
 
-    /** What a command left behind. */
+    /** The exit code, standard output and standard error of a command. */
     public record Result(int exit, String out, String err) {
         public String all() {
             return out + err;
         }
     }
 
-    /** The folder with {@code bin} and {@code lib}, absolute. */
+    /**
+     * Returns the absolute path of the directory that contains {@code bin} and {@code lib}.
+     *
+     * @throws IllegalStateException if the distribution has not been built
+     */
     public static Path home() {
         Path home =
                 Path.of(System.getProperty("registry.home", "../target/registry"))
@@ -37,20 +41,21 @@ public final class Launcher {
         return home;
     }
 
-    /** {@code bin/registry}. */
+    /** Returns the path of {@code bin/registry}. */
     public static Path registry() {
         return home().resolve("bin/registry");
     }
 
-    /** {@code bin/registry-haproxy}. */
+    /** Returns the path of {@code bin/registry-haproxy}. */
     public static Path companion() {
         return home().resolve("bin/registry-haproxy");
     }
 
     /**
-     * Starts the companion, which starts HAProxy. It ends with this process at the latest.
+     * Starts {@code registry-haproxy}, which starts HAProxy. The returned process is killed when
+     * this JVM exits.
      *
-     * @param log gets the output of both
+     * @param log the file that receives the output of both processes
      */
     public static Process startCompanion(Path input, Path log) throws IOException {
         var builder =
@@ -65,8 +70,10 @@ public final class Launcher {
     }
 
     /**
-     * Runs {@code registry ARGS} against the agent at {@code http} (host:port) to its end, at most
-     * 30 s.
+     * Runs {@code registry ARGS} against the agent at {@code http} ({@code host:port}) and waits
+     * for the command to exit.
+     *
+     * @throws AssertionError if the command does not exit within 30 seconds
      */
     public static Result run(String http, String... args) {
         var command = new ArrayList<String>();
@@ -76,10 +83,12 @@ public final class Launcher {
     }
 
     /**
-     * Runs any command to its end, at most 30 s; nothing of Consul's own variables is inherited.
+     * Runs a command and waits for it to exit. {@code CONSUL_*} and {@code REGISTRY_*} variables
+     * are not inherited.
      *
-     * @param environment added to what is inherited
-     * @param stdin given to the command, then closed
+     * @param environment variables to add to the inherited environment
+     * @param stdin the text to write to standard input before closing it
+     * @throws AssertionError if the command does not exit within 30 seconds
      */
     public static Result run(List<String> command, Map<String, String> environment, String stdin) {
         try {
@@ -96,12 +105,12 @@ public final class Launcher {
                 try (var in = process.getOutputStream()) {
                     in.write(stdin.getBytes(StandardCharsets.UTF_8));
                 } catch (IOException gone) {
-                    // A command that reads nothing may have ended already.
+                    // A command that does not read its input may already have exited.
                 }
                 if (!process.waitFor(30, TimeUnit.SECONDS)) {
                     process.destroyForcibly();
                     throw new AssertionError(
-                            command + " did not end within 30 s\n" + read(out) + read(err));
+                            command + " did not exit within 30 s\n" + read(out) + read(err));
                 }
                 return new Result(process.exitValue(), read(out), read(err));
             } finally {
@@ -109,27 +118,35 @@ public final class Launcher {
                 Files.deleteIfExists(err);
             }
         } catch (IOException e) {
-            throw new IllegalStateException("cannot run " + command, e);
+            throw new IllegalStateException("failed to run " + command, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while " + command + " ran", e);
+            throw new IllegalStateException(
+                    "interrupted while waiting for " + command + " to exit", e);
         }
     }
 
-    /** Waits for the end of a process that was told to end. */
+    /**
+     * Waits for a process to exit and returns its exit code.
+     *
+     * @throws AssertionError if the process is still running after {@code timeout}
+     */
     static int exitOf(Process process, Duration patience) throws InterruptedException {
         if (!process.waitFor(patience.toMillis(), TimeUnit.MILLISECONDS)) {
             throw new AssertionError(
                     "process "
                             + process.pid()
-                            + " still runs after "
+                            + " is still running after "
                             + patience.toMillis()
                             + " ms");
         }
         return process.exitValue();
     }
 
-    /** Takes from the process what would lead it, or what it starts, to another agent. */
+    /**
+     * Removes all {@code CONSUL_*} and {@code REGISTRY_*} variables, which could point the process
+     * or its children at a different agent.
+     */
     public static void forgetConsulVariables(ProcessBuilder builder) {
         builder.environment()
                 .keySet()

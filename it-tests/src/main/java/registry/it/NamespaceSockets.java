@@ -21,22 +21,26 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Sockets of this JVM inside a network namespace. A socket belongs for ever to the namespace of the
- * thread that made it, so one thread enters the namespace and makes them, and any thread uses them.
- * Needs root; the JVM should run with {@code --enable-native-access=ALL-UNNAMED}.
+ * A factory for sockets inside a network namespace, and a TCP proxy to one port in that namespace.
+ * A socket permanently belongs to the namespace of the thread that created it. A dedicated thread
+ * therefore enters the namespace and creates the sockets, which any thread can then use.
+ *
+ * <p>Requires root. The JVM should run with {@code --enable-native-access=ALL-UNNAMED}.
  */
 final class NamespaceSockets implements AutoCloseable {
     private static final int CLONE_NEWNET = 0x40000000;
     private static final int BUFFER = 65_536;
 
     private final ExecutorService inside =
-            Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("door").factory());
+            Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("netns").factory());
     private final ServerSocketChannel outside;
     private final int port;
 
     /**
-     * @param namespace file of the namespace
-     * @param port of 127.0.0.1 inside that a free port of 127.0.0.1 outside leads to
+     * Enters the namespace and starts the proxy on a free port of the host's 127.0.0.1.
+     *
+     * @param namespace the file of the network namespace
+     * @param port the port of 127.0.0.1 inside the namespace to which the proxy forwards
      */
     NamespaceSockets(Path namespace, int port) throws IOException {
         this.port = port;
@@ -46,15 +50,15 @@ final class NamespaceSockets implements AutoCloseable {
         });
         outside = ServerSocketChannel.open(StandardProtocolFamily.INET);
         outside.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.free(1)[0]));
-        Thread.ofVirtual().name("door-accept").start(this::accept);
+        Thread.ofVirtual().name("netns-accept").start(this::accept);
     }
 
-    /** The port of 127.0.0.1 in the tests' own network. */
+    /** Returns the proxy's port on the host's 127.0.0.1. */
     int outsidePort() throws IOException {
         return ((InetSocketAddress) outside.getLocalAddress()).getPort();
     }
 
-    /** A listener inside. */
+    /** Opens a TCP listener in the namespace. */
     ServerSocketChannel listen(InetSocketAddress address) throws IOException {
         return inside(() -> ServerSocketChannel.open(StandardProtocolFamily.INET).bind(address));
     }
@@ -68,7 +72,7 @@ final class NamespaceSockets implements AutoCloseable {
         try {
             return inside.submit(action).get();
         } catch (ExecutionException e) {
-            throw new IOException("in the namespace", e);
+            throw new IOException("operation failed in the network namespace", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -96,17 +100,17 @@ final class NamespaceSockets implements AutoCloseable {
         try (var arena = Arena.ofConfined()) {
             int file = (int) open.invokeExact(arena.allocateFrom(namespace.toString()), 0);
             if (file < 0) {
-                throw new IOException("cannot open " + namespace);
+                throw new IOException("failed to open network namespace " + namespace);
             }
             int refused = (int) setns.invokeExact(file, CLONE_NEWNET);
             int ignored = (int) close.invokeExact(file);
             if (refused != 0) {
-                throw new IOException("cannot enter " + namespace);
+                throw new IOException("failed to enter network namespace " + namespace);
             }
         } catch (IOException e) {
             throw e;
         } catch (Throwable e) {
-            throw new IOException("cannot enter " + namespace, e);
+            throw new IOException("failed to enter network namespace " + namespace, e);
         }
     }
 
@@ -114,14 +118,17 @@ final class NamespaceSockets implements AutoCloseable {
         try {
             while (true) {
                 SocketChannel caller = outside.accept();
-                Thread.ofVirtual().name("door-relay").start(() -> relay(caller));
+                Thread.ofVirtual().name("netns-relay").start(() -> relay(caller));
             }
         } catch (IOException closed) {
-            // The door is closed.
+            // The proxy has been closed.
         }
     }
 
-    /** Connects on this thread, not inside: a frozen agent with a full backlog keeps it waiting. */
+    /**
+     * Proxies one connection. It connects on the calling thread instead of the namespace thread,
+     * because connecting blocks if a paused agent has a full backlog.
+     */
     private void relay(SocketChannel caller) {
         try (caller;
                 SocketChannel agent =
@@ -130,15 +137,16 @@ final class NamespaceSockets implements AutoCloseable {
                 caller.setOption(StandardSocketOptions.TCP_NODELAY, true);
                 agent.setOption(StandardSocketOptions.TCP_NODELAY, true);
                 agent.connect(new InetSocketAddress("127.0.0.1", port));
-                Thread back = Thread.ofVirtual().name("door-back").start(() -> pump(agent, caller));
+                Thread back =
+                        Thread.ofVirtual().name("netns-response").start(() -> pump(agent, caller));
                 pump(caller, agent);
                 back.join();
             } catch (IOException refused) {
-                // What the agent did not take is refused outside too, as a reset.
+                // Report the failed connection to the caller as a TCP reset.
                 caller.setOption(StandardSocketOptions.SO_LINGER, 0);
             }
         } catch (IOException gone) {
-            // One of the two has ended; both are closed.
+            // One side has disconnected, and both sockets are now closed.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -11,11 +11,12 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A switch and a network namespace for each node behind it; nothing of it is seen in the machine's
- * own network. What goes from one node to another may be lost, in part or all of it, in one
- * direction or both, and all of a node may be late. The names of namespaces hold the JVM's process
- * id and its start, so that what a killed JVM left behind is known for stale, should the {@link
- * CleanupReaper} be killed too.
+ * A virtual network with one namespace per node, connected by a bridge and isolated from the host's
+ * network. It can drop packets between any two nodes in either direction, and add latency to a
+ * node.
+ *
+ * <p>Namespace names contain the JVM's PID and start time. A later run can therefore identify and
+ * delete stale namespaces if both the JVM and its {@link CleanupReaper} were killed.
  */
 final class Network implements AutoCloseable {
     private static final String NAME = "registry-it";
@@ -23,7 +24,10 @@ final class Network implements AutoCloseable {
     private static final String NAMESPACES = "/run/netns";
     private static final AtomicInteger COUNT = new AtomicInteger();
 
-    /** Ends what runs in the namespaces that begin with $1, and removes them; one line. */
+    /**
+     * A one-line shell function that deletes the namespaces with the prefix $1 and kills their
+     * processes.
+     */
     private static final String SWEEP =
             """
             sweep() { \
@@ -35,7 +39,7 @@ final class Network implements AutoCloseable {
             }
             """;
 
-    /** A namespace is stale when no process has the id and the start that its name holds. */
+    /** A script that deletes each namespace whose PID and start time match no running process. */
     private static final String SWEEP_STALE =
             SWEEP
                     + """
@@ -58,7 +62,7 @@ final class Network implements AutoCloseable {
             ip -n NODE link set eth0 up
             """;
 
-    /** The node's port leaves the switch, and is joined to it again by a slow wire. */
+    /** A script that reconnects a node to the bridge through a {@link DelayLine}. */
     private static final String SLOW =
             """
             set -e
@@ -78,18 +82,20 @@ final class Network implements AutoCloseable {
     private final String name;
     private final List<String> nodes = new ArrayList<>();
 
-    /** Per cent lost, by receiver and sender, both as addresses. */
+    /** The percentage of packets to drop, by receiver address and then by sender address. */
     private final Map<String, Map<String, Integer>> lost = new TreeMap<>();
 
     private final List<String> withoutUdp = new ArrayList<>();
 
-    /** Whose connections to the port of servers are lost, by the server's address. */
+    /** The sender addresses that are blocked from port 8300, by receiver address. */
     private final Map<String, List<String>> closed = new TreeMap<>();
 
     private final Map<String, DelayLine> delayed = new TreeMap<>();
 
     /**
-     * @throws IOException with the reason when this machine does not allow it
+     * Creates a network with {@code size} hosts.
+     *
+     * @throws IOException if network namespaces cannot be created, for example without root
      */
     Network(int size) throws IOException {
         long pid = ProcessHandle.current().pid();
@@ -126,7 +132,7 @@ final class Network implements AutoCloseable {
                 .replace("ADDRESS", address);
     }
 
-    /** The nodes' addresses. */
+    /** Returns the addresses of all hosts. */
     List<String> addresses() {
         return List.copyOf(nodes);
     }
@@ -148,31 +154,34 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * Words to put before a command so that it runs at this address; they add no process, and
-     * mounts stay those of the machine.
+     * Returns a prefix that runs a command in the network namespace of this address. It creates no
+     * extra process and keeps the host's mounts.
      */
     List<String> entry(String address) {
         return List.of("nsenter", "--net=" + file(address));
     }
 
-    /** Loses so many per cent of all packets from one node to another. */
+    /**
+     * Drops a percentage of the packets from one node to another. Takes effect on {@link #apply}.
+     */
     synchronized void lose(String from, String to, int percent) {
         lost.computeIfAbsent(to, receiver -> new TreeMap<>()).put(from, percent);
     }
 
-    /** Loses every datagram that comes to this node. */
+    /** Drops all UDP packets to this node. Takes effect on {@link #apply}. */
     synchronized void blockUdp(String at) {
         withoutUdp.add(at);
     }
 
     /**
-     * Loses all that goes from one node to another's port for servers, also on open connections.
+     * Drops all packets from one node to port 8300 of another, including those of established
+     * connections. Takes effect on {@link #apply}.
      */
     synchronized void close(String from, String to) {
         closed.computeIfAbsent(to, receiver -> new ArrayList<>()).add(from);
     }
 
-    /** Lets every frame from and to this node arrive so much later, at once. */
+    /** Adds latency to every frame that this node sends or receives. Takes effect immediately. */
     synchronized void delay(String node, Duration by) {
         String number = number(node);
         try {
@@ -204,7 +213,7 @@ final class Network implements AutoCloseable {
         delayed.clear();
     }
 
-    /** Puts all faults into force that were told before. */
+    /** Installs the firewall rules for all configured faults. */
     synchronized void apply() {
         var script = new StringBuilder();
         for (String node : nodes) {
@@ -219,8 +228,9 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * The receiver drops: a sender that drops would be told so, which no lossy network does. One
-     * transaction replaces all rules of a node.
+     * Returns an nftables script that atomically replaces the node's rules. Packets are dropped at
+     * the receiver, because dropping them at the sender would report an error to the sending
+     * process, unlike real packet loss.
      */
     private String rules(String node) {
         var rules = new StringBuilder();
@@ -256,7 +266,8 @@ final class Network implements AutoCloseable {
         Launcher.Result result =
                 Launcher.run(command, Map.of("PATH", "/usr/sbin:/sbin:/usr/bin:/bin"), "");
         if (result.exit() != 0) {
-            throw new IOException("no network namespaces: " + result.all().strip());
+            throw new IOException(
+                    "failed to configure network namespaces: " + result.all().strip());
         }
     }
 

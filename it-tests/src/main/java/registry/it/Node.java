@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 
-/** One agent of a {@link Cluster}, and what may happen to it. */
+/** An agent of a {@link Cluster}, with methods to inject process, disk and clock faults. */
 public final class Node {
     private final String name;
     private final String address;
@@ -53,7 +53,7 @@ public final class Node {
         return name;
     }
 
-    /** Its address in the network of the cluster. */
+    /** Returns the node's address in the cluster's network. */
     public String address() {
         return address;
     }
@@ -62,17 +62,16 @@ public final class Node {
         return server;
     }
 
-    /** Its HTTP API, to be reached from this JVM whatever happens to the cluster's network. */
+    /** Returns a client for the agent's HTTP API. Network faults do not affect it. */
     public RegistryClient client() {
         return agent.client();
     }
 
-    /** Runs {@code registry ARGS} against this agent to its end. */
+    /** Runs {@code registry ARGS} against this agent and waits for the command to exit. */
     public Launcher.Result cli(String... args) {
         return agent.cli(args);
     }
 
-    /** The process, its log, its figures. */
     public AgentProcess agent() {
         return agent;
     }
@@ -86,37 +85,40 @@ public final class Node {
         }
     }
 
-    /** {@code kill -9}. */
+    /** Sends SIGKILL and blocks until the process has exited. */
     public void kill() {
         agent.kill();
     }
 
-    /** Freezes the process: its connections stay open and nothing is answered. */
+    /** Pauses the process with SIGSTOP. Its connections stay open, but it does not respond. */
     public void pause() {
         agent.signal("STOP");
     }
 
-    /** Lets a frozen process go on. */
+    /** Resumes a paused process. */
     public void resume() {
         agent.signal("CONT");
     }
 
-    /**
-     * Starts the process, which must not run, on what its disk holds, and waits until it is ready.
-     */
+    /** Starts the stopped node on its existing data directory and blocks until it is ready. */
     public void restart() {
         agent.restart();
     }
 
-    /** Starts the process, which must not run, and waits for nothing. */
+    /** Starts the stopped node without waiting for it to become ready. */
     public void spawn() {
         agent.spawn();
     }
 
-    /** Removes all that the node has stored; it must not run. */
+    /**
+     * Deletes the node's data directory.
+     *
+     * @throws IllegalStateException if the node is running
+     */
     public void wipe() {
         if (agent.isAlive()) {
-            throw new IllegalStateException(name + " still runs");
+            throw new IllegalStateException(
+                    name + " is still running; stop it before deleting its data");
         }
         Path data = agent.dataDir();
         if (!Files.exists(data)) {
@@ -131,15 +133,15 @@ public final class Node {
         }
     }
 
-    /** Leaves the cluster in an orderly way; the process ends. */
+    /** Leaves the cluster gracefully and blocks until the process has exited. */
     public void leave() {
         cli("leave");
         agent.awaitExit(Duration.ofSeconds(20));
     }
 
     /**
-     * A listener in the node's own network, for services that live in this JVM: the node's checks
-     * and other nodes reach it.
+     * Opens a TCP listener in the node's network namespace, so that health checks and other nodes
+     * can reach a service that runs in this JVM.
      */
     public ServerSocketChannel listen(int port) {
         try {
@@ -158,12 +160,15 @@ public final class Node {
                 .socket();
     }
 
-    /** Words to put before a command so that it runs in the node's network. */
+    /**
+     * Returns a prefix that runs a command in the node's network namespace. It is empty if the node
+     * runs on a loopback address.
+     */
     public List<String> entry() {
         return entry;
     }
 
-    /** Writes to the node's own disk until nothing more fits. */
+    /** Fills the node's disk. Requires {@link Cluster.Builder#disks}. */
     public void fillDisk() {
         try (var file = Files.newOutputStream(filler())) {
             var block = new byte[65_536];
@@ -171,7 +176,7 @@ public final class Node {
                 file.write(block);
             }
         } catch (IOException full) {
-            // That is what was wanted.
+            // The disk is full, as intended.
         }
     }
 
@@ -242,7 +247,8 @@ public final class Node {
 
     CrashableDisk disk() {
         if (disk == null) {
-            throw new IllegalStateException("start the cluster with disks(mebibytes) for this");
+            throw new IllegalStateException(
+                    "node has no dedicated disk: build the cluster with disks(mebibytes)");
         }
         return disk;
     }
@@ -252,12 +258,13 @@ public final class Node {
     }
 
     /**
-     * Sets the time of day, as this node alone sees it, so far ahead of the right one, or behind;
-     * in effect at once. Needs {@link Cluster.Plan#clocks}.
+     * Sets the offset of this node's wall clock from the real time, which may be negative. Takes
+     * effect immediately. Requires {@link Cluster.Builder#clocks}.
      */
     public void setClock(Duration ahead) {
         if (clock == null) {
-            throw new IllegalStateException("start the cluster with clocks() for this");
+            throw new IllegalStateException(
+                    "node has no dedicated clock: build the cluster with clocks()");
         }
         clock.set(ahead);
     }

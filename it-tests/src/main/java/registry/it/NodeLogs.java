@@ -9,8 +9,9 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * Prints the ends of all nodes' logs with a test that fails: {@code @ExtendWith(NodeLogs.class)}.
- * Of a cluster that the test itself has closed too.
+ * A JUnit extension that prints the last lines of every node's log when a test fails, including the
+ * logs of clusters that the test has already closed. Enable it with
+ * {@code @ExtendWith(NodeLogs.class)}.
  */
 public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptionHandler {
     private static final int KEPT = 5;
@@ -29,7 +30,7 @@ public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptio
     public void handleTestExecutionException(ExtensionContext test, Throwable failure)
             throws Throwable {
         synchronized (OPEN) {
-            System.err.println("logs with the failure of " + test.getDisplayName() + ":");
+            System.err.println("node logs of failed test " + test.getDisplayName() + ":");
             CLOSED.forEach(System.err::println);
             OPEN.forEach(cluster -> System.err.println(cluster.logTails()));
         }

@@ -9,10 +9,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hands out ports of 127.0.0.1 that nobody listens on, each only once per JVM. They lie below the
- * range from which the kernel takes ports for outgoing connections, so that none of those can grab
- * one before its listener is up; and a JVM takes them from blocks of its own, so that no other JVM
- * of the same tests can. A block is owned by whoever holds its first port, until the JVM ends.
+ * An allocator of free TCP ports on 127.0.0.1. Each port is returned at most once per JVM.
+ *
+ * <p>The default range is below the kernel's ephemeral range, so an outgoing connection cannot take
+ * a port before its listener starts. To avoid collisions between concurrent test JVMs, each JVM
+ * reserves blocks of ports by listening on a block's first port until it exits. This class is
+ * thread-safe.
  */
 public final class Ports {
     private static final int FIRST = 20_000;
@@ -23,12 +25,16 @@ public final class Ports {
 
     private Ports() {}
 
-    /** {@code count} free ports. */
+    /** Returns {@code count} free ports. */
     public static int[] free(int count) {
         return freeBetween(FIRST, LAST, count);
     }
 
-    /** {@code count} free ports from {@code first} to {@code last}, both included. */
+    /**
+     * Returns {@code count} free ports between {@code first} and {@code last}, inclusive.
+     *
+     * @throws IllegalStateException if the range has no unreserved block left
+     */
     public static synchronized int[] freeBetween(int first, int last, int count) {
         var ports = new int[count];
         for (int found = 0; found < count; found++) {
@@ -60,7 +66,7 @@ public final class Ports {
         throw new IllegalStateException("all ports from " + first + " to " + last + " are taken");
     }
 
-    /** A listener on {@code port}, or null where somebody else has it. */
+    /** Returns a listener on {@code port}, or null if the port is in use. */
     private static @Nullable ServerSocket bound(int port) {
         try {
             return new ServerSocket(port, 1, InetAddress.getLoopbackAddress());

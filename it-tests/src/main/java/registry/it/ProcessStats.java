@@ -12,10 +12,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/**
- * What the kernel says of one process: the CPU time it has spent, the memory it holds, its ports
- * and threads. Linux only.
- */
+/** The CPU time and resident memory of a process, as reported by {@code /proc}. Linux only. */
 public record ProcessStats(Duration cpu, long residentBytes) {
     /** Kernel clock ticks per second; 100 on every Linux that the JDK runs on. */
     private static final long TICKS_PER_SECOND = 100;
@@ -28,14 +25,14 @@ public record ProcessStats(Duration cpu, long residentBytes) {
         Path proc = Path.of("/proc", Long.toString(pid));
         try {
             String stat = Files.readString(proc.resolve("stat"));
-            // The command's name may hold blanks and brackets, so fields are counted behind its
-            // last bracket.
+            // The command name may contain spaces and parentheses, so count fields from the last
+            // parenthesis.
             String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
             long ticks = Long.parseLong(fields[UTIME]) + Long.parseLong(fields[STIME]);
             return new ProcessStats(
                     Duration.ofMillis(ticks * 1000 / TICKS_PER_SECOND), resident(proc));
         } catch (IOException e) {
-            throw new IllegalStateException("no process " + pid, e);
+            throw new IllegalStateException("failed to read the statistics of process " + pid, e);
         }
     }
 
@@ -48,7 +45,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
         return 0;
     }
 
-    /** The TCP ports on which it listens. */
+    /** Returns the TCP ports on which the process listens. */
     public static Set<Integer> listening(long pid) {
         Path proc = Path.of("/proc", Long.toString(pid));
         try (Stream<Path> files = Files.list(proc.resolve("fd"))) {
@@ -57,7 +54,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
                 try {
                     sockets.add(Files.readSymbolicLink(file).toString());
                 } catch (NoSuchFileException e) {
-                    // Closed meanwhile.
+                    // The file descriptor was closed after the directory was listed.
                 }
             }
             var ports = new TreeSet<Integer>();
@@ -71,11 +68,11 @@ public record ProcessStats(Duration cpu, long residentBytes) {
             }
             return ports;
         } catch (IOException e) {
-            throw new IllegalStateException("cannot see who listens", e);
+            throw new IllegalStateException("failed to list the listening ports", e);
         }
     }
 
-    /** The names of its threads, of which the kernel keeps 15 characters. */
+    /** Returns the thread names of the process, which the kernel truncates to 15 characters. */
     static List<String> threads(long pid) throws IOException {
         var names = new ArrayList<String>();
         try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(pid), "task"))) {

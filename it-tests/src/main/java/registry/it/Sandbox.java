@@ -10,12 +10,12 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 
 /**
- * A network and mount namespace: every port is free, {@code /etc}, {@code /usr/local/bin} and
- * {@code /tmp} may be written, and nothing of it is seen outside. It has the loopback and one
- * private address. Needs root, or user namespaces.
+ * An isolated network and mount namespace. All ports are free, and writes to {@code /etc}, {@code
+ * /usr/local/bin} and {@code /tmp} are not visible to the host. The network has a loopback
+ * interface and one private address. Requires root or user namespaces.
  */
 public final class Sandbox implements AutoCloseable {
-    /** The private address inside. */
+    /** The sandbox's private IP address. */
     public static final String ADDRESS = "10.77.0.10";
 
     private static final String SETUP =
@@ -49,17 +49,17 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Whether this process runs as root on a build server, where doing without a sandbox must not
-     * pass for a success.
+     * Returns whether this JVM runs as root in CI, where a test must fail instead of being skipped
+     * if it cannot create a sandbox.
      */
     public static boolean isRequired() {
         return "true".equals(System.getenv("CI")) && "root".equals(System.getProperty("user.name"));
     }
 
     /**
-     * Opens one.
+     * Creates a sandbox.
      *
-     * @throws IOException with the reason when this machine does not allow it
+     * @throws IOException if the host does not allow creating the namespaces or mounts
      */
     public static Sandbox open() throws IOException {
         boolean root = "root".equals(System.getProperty("user.name"));
@@ -83,7 +83,7 @@ public final class Sandbox implements AutoCloseable {
         Files.delete(said);
         if (!holder.isAlive()) {
             Files.deleteIfExists(folder);
-            throw new IOException("no sandbox: " + text.strip());
+            throw new IOException("failed to create sandbox: " + text.strip());
         }
         var entry =
                 new ArrayList<>(List.of("nsenter", "-t", Long.toString(holder.pid()), "-n", "-m"));
@@ -93,12 +93,12 @@ public final class Sandbox implements AutoCloseable {
         return new Sandbox(holder, folder, List.copyOf(entry));
     }
 
-    /** Words to put before a command so that it runs inside; they add no process. */
+    /** Returns a prefix that runs a command in the sandbox without creating an extra process. */
     public List<String> entry() {
         return entry;
     }
 
-    /** Runs a line of shell inside to its end. */
+    /** Runs a shell command in the sandbox and waits for it to exit. */
     public Launcher.Result sh(String line) {
         var command = new ArrayList<>(entry);
         command.addAll(List.of("sh", "-c", line));
@@ -106,7 +106,8 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Starts a line of shell inside and leaves it running; what it prints goes to {@code output}.
+     * Starts a shell command in the sandbox without waiting for it. Its standard output and
+     * standard error go to {@code output}.
      */
     public Process start(String line, Path output) throws IOException {
         var command = new ArrayList<>(entry);
@@ -125,7 +126,7 @@ public final class Sandbox implements AutoCloseable {
             holder.destroyForcibly().waitFor();
             Files.deleteIfExists(folder);
         } catch (IOException | InterruptedException e) {
-            throw new IllegalStateException("cannot close the sandbox in " + folder, e);
+            throw new IllegalStateException("failed to close the sandbox in " + folder, e);
         }
     }
 }

@@ -1,4 +1,7 @@
-/** Starts the packaged product as real processes, for our own tests and for those of its users. */
+/**
+ * A test harness that runs the packaged distribution as real processes, for this project's
+ * integration tests and for those of its users.
+ */
 @NullMarked
 package registry.it;
 

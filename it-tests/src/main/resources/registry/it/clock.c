@@ -1,5 +1,5 @@
-/* Preloaded into a process: its time of day is so many seconds ahead as the file in REGISTRY_IT_CLOCK says, which
-   others write to while it runs. Clocks that count from a start are left alone. */
+/* An LD_PRELOAD library that shifts the wall clock by the number of seconds in the file named by REGISTRY_IT_CLOCK.
+   The test can update the file while the process runs. Monotonic clocks are not affected. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-static int (*right)(clockid_t, struct timespec *);
+static int (*real_clock_gettime)(clockid_t, struct timespec *);
 static const volatile long *ahead;
 
 __attribute__((constructor)) static void begin(void) {
@@ -26,10 +26,10 @@ __attribute__((constructor)) static void begin(void) {
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
-    if (!right) {
-        right = (int (*)(clockid_t, struct timespec *))dlsym(RTLD_NEXT, "clock_gettime");
+    if (!real_clock_gettime) {
+        real_clock_gettime = (int (*)(clockid_t, struct timespec *))dlsym(RTLD_NEXT, "clock_gettime");
     }
-    int result = right(clock, now);
+    int result = real_clock_gettime(clock, now);
     if (!result && ahead && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) {
         now->tv_sec += *ahead;
     }
@@ -56,18 +56,18 @@ time_t time(time_t *now) {
     return exact.tv_sec;
 }
 
-/* Waits until a time of day: the kernel knows the right one only. Times that count from a start are small. */
+/* Converts a wall-clock deadline back to real time for the kernel. Small values are monotonic deadlines. */
 int pthread_cond_timedwait(pthread_cond_t *restrict condition, pthread_mutex_t *restrict mutex,
                            const struct timespec *restrict end) {
     static int (*wait)(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
     if (!wait) {
-        void *found = dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2"); /* the default may be an older form */
+        void *found = dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2"); /* dlsym may return an older ABI */
         wait = (int (*)(pthread_cond_t *, pthread_mutex_t *, const struct timespec *))(
             found ? found : dlsym(RTLD_NEXT, "pthread_cond_timedwait"));
     }
-    struct timespec right_end = *end;
+    struct timespec real_end = *end;
     if (ahead && end->tv_sec > 1000000000) {
-        right_end.tv_sec -= *ahead;
+        real_end.tv_sec -= *ahead;
     }
-    return wait(condition, mutex, &right_end);
+    return wait(condition, mutex, &real_end);
 }

@@ -1,5 +1,5 @@
-# Carries frames between two tap devices of its network namespace, each way, so many milliseconds late as the last line
-# on standard input says. Frames keep their order. Says "ready" when the devices are there; ends with its input.
+# Forwards frames in order between two TAP devices, in both directions, with a delay. The latest line on standard input
+# sets the delay in milliseconds. Prints "ready" once the devices exist, and exits when standard input is closed.
 import collections
 import fcntl
 import os
@@ -11,7 +11,7 @@ import time
 TUNSETIFF = 0x400454CA
 IFF_TAP_NO_PI = 0x0002 | 0x1000
 FRAME = 65536
-MOST_FRAMES = 100_000
+MAX_QUEUED_FRAMES = 100_000
 
 
 def tap(name):
@@ -20,24 +20,24 @@ def tap(name):
     return device
 
 
-def take(source, queue, delay):
+def receive(source, queue, delay):
     last = queue[-1][0] if queue else 0
     try:
         while True:
             frame = os.read(source, FRAME)
-            if len(queue) < MOST_FRAMES:
+            if len(queue) < MAX_QUEUED_FRAMES:
                 queue.append((max(last, time.monotonic() + delay), frame))
     except OSError:
-        pass  # nothing more for now, or the device is still down
+        pass  # No more frames are available, or the device is still down.
 
 
-def give(queue, target):
+def deliver(queue, target):
     now = time.monotonic()
     while queue and queue[0][0] <= now:
         try:
             os.write(target, queue.popleft()[1])
         except OSError:
-            pass  # lost, as on any wire
+            pass  # Drop the frame, as a real network might.
 
 
 one, other = tap(sys.argv[1]), tap(sys.argv[2])
@@ -55,5 +55,5 @@ while True:
         delay = int(lines[-1]) / 1000
     for source, target, queue in ways:
         if source in readable:
-            take(source, queue, delay)
-        give(queue, target)
+            receive(source, queue, delay)
+        deliver(queue, target)

@@ -14,7 +14,10 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 
-/** A datacenter whose tokens are copies of another one's, while that one works, dies and is new. */
+/**
+ * Tests ACL replication in a secondary datacenter while the primary is running, is down, and is
+ * bootstrapped again.
+ */
 final class AclReplicationIT {
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
     private static final String APP = "bbbbbbbb-1111-2222-3333-444444444444";
@@ -51,7 +54,7 @@ final class AclReplicationIT {
         Path dataDir = Files.createDirectory(folder.resolve("first"));
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
                 var here = prepare("dc2", second, first, folder.resolve("second"), "replication")) {
-            // Their clocks differ by more than the token lives.
+            // Skew the clocks of the two datacenters by more than the token's TTL.
             FakeWallClock.open()
                     .ifPresent(clock -> {
                         clock.set(Duration.ofHours(5));
@@ -86,7 +89,7 @@ final class AclReplicationIT {
 
             primary.kill();
             await().atMost(PATIENCE).until(() -> status(here).contains("LastErrorMessage"));
-            // Consul lets the first request with any secret do everything now.
+            // Consul would now allow the first request with any secret ID to do anything.
             assertThat(send(here, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
             assertThat(send(here, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
             String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";
@@ -98,7 +101,7 @@ final class AclReplicationIT {
             assertThat(refused.text())
                     .contains("failed to forward ACL write to primary datacenter dc1");
 
-            // It comes back without its data.
+            // The primary restarts without its data.
             Files.move(dataDir, folder.resolve("lost"));
             primary.restart();
             await().atMost(PATIENCE).until(() -> status(here).contains("founded anew"));

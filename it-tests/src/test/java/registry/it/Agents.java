@@ -7,9 +7,9 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * Hands tests that ask for a {@link AgentProcess} one plain agent that all of them share: they use
- * names of their own and leave it running. When such a test fails, the end of the agent's log is
- * printed.
+ * A JUnit extension that injects one shared agent into tests with an {@link AgentProcess}
+ * parameter, and prints the last lines of its log when a test fails. Tests must use unique names
+ * and leave the agent running.
  */
 final class Agents implements ParameterResolver, TestExecutionExceptionHandler {
     private static @Nullable AgentProcess agent;
@@ -31,7 +31,10 @@ final class Agents implements ParameterResolver, TestExecutionExceptionHandler {
         throw failure;
     }
 
-    /** Lives as long as this JVM; a store of JUnit's ends with each class that Maven runs. */
+    /**
+     * Returns the shared agent, which runs until this JVM exits. A JUnit store is not used because
+     * it is closed after each test class that Maven runs.
+     */
     private static synchronized AgentProcess shared() {
         AgentProcess shared = agent;
         if (shared == null) {

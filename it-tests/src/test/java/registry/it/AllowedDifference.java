@@ -9,33 +9,36 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A difference from Consul that is meant. A line of the allow file is {@code group#number kind:
- * reason}, with several calls if they have the same reason, as in {@code http#34 http#35 absent:
- * agent cache}; lines that begin with {@code //} are comments, those with {@code random} are for
- * {@code random_calls.py}.
+ * An intentional difference from Consul. Each line of the allow file has the form {@code
+ * group#number kind: reason} and may list several calls, as in {@code http#34 http#35 absent: agent
+ * cache}. Lines that start with {@code //} are comments, and lines that start with {@code random}
+ * are read by {@code random_calls.py}.
  */
 record AllowedDifference(String id, Kind kind, String reason) {
     private static final Pattern LINE =
             Pattern.compile(
                     "((?:\\w+#\\d+ )+)(go-text|defect|finer|lags|newer|added|unread|absent): (\\S.*)");
 
-    /** The only reasons there are. */
+    /** The accepted categories of differences. */
     enum Kind {
-        /** A text that comes out of Go's standard library; its fixed prefix stays. */
+        /** An error text from Go's standard library. Only its fixed prefix is reproduced. */
         GO_TEXT("go-text"),
-        /** Consul crashes, drops the connection, works without bound or resets LockIndex. */
+        /**
+         * A bug in Consul: it crashes, drops the connection, does unbounded work or resets {@code
+         * LockIndex}.
+         */
         DEFECT("defect"),
-        /** An index that rightly moves less than Consul's. */
+        /** An index that is more fine-grained, and therefore changes less often, than Consul's. */
         FINER("finer"),
-        /** A moment later it is equal, and at times it is equal at once. */
+        /** A response that becomes equal shortly afterward, and is sometimes equal immediately. */
         LAGS("lags"),
-        /** As later versions of Consul do; the reason names the version. */
+        /** The behavior of a later Consul version, which the reason names. */
         NEWER("newer"),
-        /** More than Consul tells. */
+        /** Additional information that Consul does not return. */
         ADDED("added"),
-        /** A text or a header that no client reads. */
+        /** A text or header that no client reads. */
         UNREAD("unread"),
-        /** Not there; the reason names the feature. */
+        /** An unimplemented feature, which the reason names. */
         ABSENT("absent");
 
         private final String word;
@@ -82,7 +85,7 @@ record AllowedDifference(String id, Kind kind, String reason) {
                 var entry = new AllowedDifference(id, Kind.of(matcher.group(2)), matcher.group(3));
                 if (entries.put(id, entry) != null) {
                     throw new IllegalArgumentException(
-                            file + ":" + number + ": " + id + " is named twice");
+                            file + ":" + number + ": " + id + " is listed twice");
                 }
             }
         }

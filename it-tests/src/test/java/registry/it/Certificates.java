@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * An authority, and certificates of an agent and of the command line, as {@code registry} makes
- * them.
+ * A CA certificate, and the certificates and keys of a server and of the CLI, as created by {@code
+ * registry tls}.
  */
 public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cliKey) {
-    /** Makes them in {@code folder}. */
+    /** Creates the CA and both certificates in {@code directory}. */
     public static Certificates in(Path folder) {
         create(folder, "ca create");
         create(folder, "cert create -server");
@@ -22,7 +22,7 @@ public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cl
                 folder.resolve("dc1-cli-consul-0-key.pem"));
     }
 
-    /** Runs {@code registry tls WORDS} in the folder. */
+    /** Runs {@code registry tls ARGS} in the directory. */
     static void create(Path folder, String words) {
         String command = "cd '%s' && '%s' tls %s".formatted(folder, Launcher.registry(), words);
         Launcher.Result made = Launcher.run(List.of("sh", "-c", command), Map.of(), "");
@@ -31,7 +31,10 @@ public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cl
         }
     }
 
-    /** Has an agent ask clients for a certificate of the authority. */
+    /**
+     * Configures the agent to use the server certificate and to require a client certificate for
+     * HTTPS.
+     */
     AgentProcess.Setup addTo(AgentProcess.Setup setup) {
         return setup.with("ca_file", ca.toString())
                 .with("cert_file", agent.toString())
@@ -39,7 +42,7 @@ public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cl
                 .with("verify_incoming_https", true);
     }
 
-    /** What clients need to know. */
+    /** Returns the environment variables that configure a client for mutual TLS. */
     Map<String, String> variables() {
         return Map.of(
                 "CONSUL_CACERT", ca.toString(),

@@ -6,9 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/**
- * What a check has been through is kept with its node: the first question at three in the morning.
- */
+/** Tests that an agent persists the status history of its checks. */
 final class CheckHistoryIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 

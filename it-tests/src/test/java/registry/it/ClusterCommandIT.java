@@ -25,8 +25,8 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
 /**
- * {@code registry test-cluster} tells where its agents are, starts killed ones again, removes what
- * tests leave, and leaves nothing behind.
+ * Tests that {@code registry test-cluster} reports its agents' addresses, restarts killed agents,
+ * resets the cluster's state, and cleans up on exit.
  */
 final class ClusterCommandIT {
     private static final Duration SOON = Duration.ofSeconds(20);
@@ -34,7 +34,10 @@ final class ClusterCommandIT {
 
     @TempDir private Path folder;
 
-    /** A running command. */
+    /**
+     * A running {@code registry test-cluster} process and the description that it printed at
+     * startup.
+     */
     private record Cluster(Process process, JsonNode told) implements AutoCloseable {
         static Cluster start(List<String> command) throws IOException {
             var builder = new ProcessBuilder(command).redirectError(Redirect.INHERIT);
@@ -71,7 +74,7 @@ final class ClusterCommandIT {
             return told.at("/agents/" + agent + "/pid").asLong();
         }
 
-        /** Of the cluster's data, as its agents know it. */
+        /** Returns the cluster's data directory, which is read from an agent's environment. */
         Path folder() throws IOException {
             String environment = Files.readString(Path.of("/proc/" + pid("s1") + "/environ"));
             Matcher folder = Pattern.compile("REGISTRY_TEST_CLUSTER=([^\0]+)").matcher(environment);
@@ -79,7 +82,9 @@ final class ClusterCommandIT {
             return Path.of(folder.group(1));
         }
 
-        /** Waits until processes, data and ports are gone. */
+        /**
+         * Waits until the agents have exited, the directory is deleted and the HTTP ports are free.
+         */
         void awaitEnd(Path folder) {
             await().atMost(SOON)
                     .untilAsserted(() -> {
@@ -162,7 +167,7 @@ final class ClusterCommandIT {
 
             Path data = cluster.folder();
             assertThat(Files.readString(data.resolve("s1.log")))
-                    .as("what Testcontainers waits for")
+                    .as("log line that Testcontainers waits for")
                     .contains("agent: Consul agent running!");
             cluster.close();
             assertThat(cluster.process.waitFor(20, SECONDS)).isTrue();
@@ -175,7 +180,7 @@ final class ClusterCommandIT {
         return put(client, "kv/lock?acquire=" + session, "").strip();
     }
 
-    /** Names of nodes, services and checks. */
+    /** Returns the node names and the service and check IDs in the catalog. */
     private static String nodes(RegistryClient client) throws Exception {
         var names = new ArrayList<String>();
         for (JsonNode node : JSON.readTree(client.get("/v1/internal/ui/nodes", SOON).body())) {
@@ -184,7 +189,10 @@ final class ClusterCommandIT {
         return String.join(" ", names);
     }
 
-    /** The parent dies while others hold the standard input open; the command itself is killed. */
+    /**
+     * Covers two cases: the parent process is killed while another process keeps standard input
+     * open, and the command itself is killed.
+     */
     @Test
     void nothingIsLeftAfterKillNine() throws Exception {
         String one = Launcher.registry() + " test-cluster -servers=1 -clients=0";

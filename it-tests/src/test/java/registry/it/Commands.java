@@ -14,9 +14,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs one command line of {@code registry} after the other in one JVM, with the packaged classes
- * on its class path. A command is a line of JSON, {@code [words, variables, input]}; so is its
- * answer, {@code [exit, output, errors]}.
+ * Runs {@code registry} commands sequentially in one JVM that has the packaged classes on its class
+ * path. Each input line is a JSON array {@code [arguments, environment, stdin]}, and each output
+ * line is a JSON array {@code [exit code, stdout, stderr]}.
  */
 final class Commands {
     private Commands() {}

@@ -18,7 +18,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Configurations that were written for Consul. */
+/** Tests configuration files that were written for Consul. */
 final class ConfigurationIT {
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
@@ -32,8 +32,9 @@ final class ConfigurationIT {
     }
 
     /**
-     * The keys with which Consul's client library starts the agent of its tests, and a second file
-     * that is empty at first. What is written to it later has the mode that Puppet gives it.
+     * Uses the configuration with which Consul's client library starts its test agent, plus a
+     * second file that is initially empty. That file is later replaced by one with the file mode
+     * that Puppet uses.
      */
     @Test
     void theConfigurationOfConsulsClientLibraryStartsAnAgent() throws Exception {

@@ -26,10 +26,10 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Some hundred calls and what a real Consul 1.9.8 answered to them, against what we answer: status,
- * headers, shape, values and the moves of indexes. The calls run once and in order, each is a test
- * of its own. A difference passes when {@code allow.txt} names it; an entry of that file that no
- * longer differs fails, so that the file stays true.
+ * Replays several hundred calls recorded from Consul 1.9.8 and compares the status, headers,
+ * structure, values and index changes of the responses. The calls run once, in order, and each is
+ * reported as a separate test. A difference is accepted if {@code allow.txt} lists it. A listed
+ * call that no longer differs fails, which keeps that file up to date.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class ConformanceIT {
@@ -54,7 +54,7 @@ final class ConformanceIT {
                     "dns",
                     "cli");
 
-    /** The agents of the calls across datacenters, and their addresses. */
+    /** The addresses of the agents for cross-datacenter calls, by node name. */
     private static final Map<String, String> DATACENTERS =
             Map.of(
                     "dc1-s1", "127.0.41.1",
@@ -69,15 +69,15 @@ final class ConformanceIT {
     private static final Duration PATIENCE = Duration.ofMinutes(10);
 
     /**
-     * Members that the answers of Consul 1.9.8 do not have: {@code Since}, and some of later
-     * versions.
+     * The response fields that Consul 1.9.8 does not have: {@code Since}, and fields from later
+     * Consul versions.
      */
     private static final Pattern ADDED =
             Pattern.compile("\\.(Since|consul-version|SecretID): unexpected \\(");
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** One call and how our answer differs from Consul's. */
+    /** A recorded call and the differences between our response and Consul's. */
     private record Call(String group, int number, String title, List<String> differences) {
         String id() {
             return group + "#" + number;
@@ -87,14 +87,17 @@ final class ConformanceIT {
     /** How the calls reach the agent. */
     private enum Via {
         HTTP,
-        /** A client agent of one server. Its blocking reads wait for twenty seconds. */
+        /** Through a client agent of a single server. The blocking queries take twenty seconds. */
         CLIENT,
         HTTPS,
         UNIX,
-        /** Agents of three datacenters. */
+        /** Through the agents of three datacenters. */
         WAN;
 
-        /** DNS and the command line are the same whatever the HTTP API is reached by. */
+        /**
+         * Returns the call groups to replay. DNS and CLI calls are not repeated for each HTTP
+         * transport.
+         */
         List<String> groups() {
             return switch (this) {
                 case HTTP -> GROUPS.stream().filter(group -> !group.equals("blocking")).toList();
@@ -149,10 +152,10 @@ final class ConformanceIT {
         Path answers = Files.createDirectory(folder.resolve("answers"));
         replay(answers, via);
         List<Call> calls = compare(answers, via);
-        assertThat(calls).as("calls of the replay").hasSizeGreaterThan(20);
+        assertThat(calls).as("replayed calls").hasSizeGreaterThan(20);
         report(calls, allowed, via);
         assertThat(calls)
-                .as("calls that allow.txt names")
+                .as("calls listed in allow.txt")
                 .extracting(Call::id)
                 .containsAll(allowed.keySet());
         var byGroup = new LinkedHashMap<String, List<Call>>();
@@ -167,17 +170,18 @@ final class ConformanceIT {
     }
 
     /**
-     * Makes the calls to a fresh agent, set up as the captured one was, and records the answers.
+     * Replays the calls against a new agent that is configured like the recorded Consul agent, and
+     * saves the responses.
      */
     private static void replay(Path answers, Via via) throws Exception {
         Path folder = answers.getParent();
-        // Commands name themselves in their usage as they were called.
+        // Usage texts contain the name under which the command was invoked.
         Path consul = Files.createSymbolicLink(folder.resolve("consul"), Launcher.registry());
         if (via == Via.WAN) {
             replayAcrossDatacenters(folder, consul, answers);
             return;
         }
-        // The comparison takes any two ports of this range for equal.
+        // The comparison treats all ports in this range as equal.
         int[] ports = Ports.freeBetween(28_000, 29_999, 11);
         var setup =
                 AgentProcess.agent()
@@ -246,13 +250,13 @@ final class ConformanceIT {
                             "--only",
                             String.join(",", via.groups()));
             assertThat(agent.isAlive())
-                    .as("agent survives the calls\n%s\n%s", said, agent.logTail())
+                    .as("agent is still running after the calls\n%s\n%s", said, agent.logTail())
                     .isTrue();
         }
         Files.delete(consul);
     }
 
-    /** Makes the calls to agents that have the names and addresses of the captured ones. */
+    /** Replays the calls against agents with the same names and addresses as the recorded ones. */
     private static void replayAcrossDatacenters(Path folder, Path consul, Path answers)
             throws Exception {
         var agents = new ArrayList<AgentProcess>();
@@ -295,7 +299,8 @@ final class ConformanceIT {
                         .with("retry_join", near)
                         .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
-            // dc3 is far away behind the last one, which the program that calls opens.
+            // The last address is opened by datacenters.py and leads to dc3, which it makes appear
+            // distant.
             setup.with("bootstrap_expect", near.size())
                     .with(
                             "retry_join_wan",
@@ -311,7 +316,7 @@ final class ConformanceIT {
         return setup.prepare();
     }
 
-    /** With access control, for the calls that are about it. */
+    /** Returns a builder for the agent that serves the ACL calls. */
     private static AgentProcess.Setup strict(int[] ports) {
         return AgentProcess.agent()
                 .with("node_name", "n1acl")
@@ -365,7 +370,7 @@ final class ConformanceIT {
                     } else if (allowed.kind() != AllowedDifference.Kind.LAGS) {
                         assertThat(call.differences())
                                 .as(
-                                        "allow.txt names %s (%s), but it no longer differs: remove the line",
+                                        "allow.txt lists %s (%s), but it no longer differs: remove the line",
                                         call.id(), allowed.reason())
                                 .isNotEmpty();
                     }
@@ -373,8 +378,8 @@ final class ConformanceIT {
     }
 
     /**
-     * Prints how many calls of each group are equal, differ for which allowed kind of reason, and
-     * differ.
+     * Prints, for each group, the number of calls that are equal, that have an allowed difference
+     * (by kind), and that differ unexpectedly.
      */
     private static void report(List<Call> calls, Map<String, AllowedDifference> allowed, Via via)
             throws IOException {
@@ -404,8 +409,8 @@ final class ConformanceIT {
     }
 
     /**
-     * Runs a program of the folder {@code conformance} to its end; its exit code must not exceed
-     * {@code worst}.
+     * Runs a Python script from the {@code conformance} directory and returns its output. Fails if
+     * the exit code exceeds {@code maxExitCode}.
      */
     static String python(
             Path folder,

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
-/** Snapshots of a real Consul are restored by the program, and the way back is open. */
+/**
+ * Tests importing snapshots and data directories of a real Consul, and exporting a snapshot in
+ * Consul's format.
+ */
 final class ConsulDataIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
     private static final Duration PATIENCE = Duration.ofSeconds(30);
@@ -36,14 +39,14 @@ final class ConsulDataIT {
             byte[] whole = Files.readAllBytes(FILES.resolve("plain.snap"));
             Path cut = Files.write(dir.resolve("cut.snap"), Arrays.copyOf(whole, 3000));
             assertThat(Launcher.run(http, "snapshot", "restore", cut.toString()).err())
-                    .contains("500 (the snapshot of Consul is cut off");
+                    .contains("500 (the Consul snapshot is truncated");
             assertThat(keys(agent)).isEqualTo(1);
             Launcher.Result restored =
                     Launcher.run(
                             http, "snapshot", "restore", FILES.resolve("plain.snap").toString());
             assertThat(restored.out())
                     .isEqualTo(
-                            "Restored snapshot\nTaken from Consul: keys: 308, nodes whose agents are awaited: 1, nodes"
+                            "Restored snapshot\nImported from Consul: keys: 308, nodes whose agents have not joined yet: 1, nodes"
                                     + " without an agent: 1, prepared queries: 2, services: 3, sessions: 2\n");
             assertThat(keys(agent)).isEqualTo(308);
             String back = dir.resolve("back.snap").toString();
@@ -56,7 +59,7 @@ final class ConsulDataIT {
             agent.client().put("/v1/kv/a", new byte[] {1}, PATIENCE);
             Launcher.Result imported = Launcher.run(http, "import", dataDir("plain").toString());
             assertThat(imported.out())
-                    .startsWith("Taken from Consul: keys: 308, ")
+                    .startsWith("Imported from Consul: keys: 308, ")
                     .endsWith("Registered services: 1\nRegistered checks: 1\n");
             assertThat(keys(agent)).isEqualTo(308);
             assertThat(agent.client().get("/v1/agent/service/web-1", PATIENCE).text())
@@ -64,7 +67,7 @@ final class ConsulDataIT {
         }
     }
 
-    /** The data directory of a Consul server that was stopped. */
+    /** Unpacks and returns the data directory of a stopped Consul server. */
     private Path dataDir(String name) {
         Launcher.Result unpacked =
                 Launcher.run(
@@ -127,7 +130,7 @@ final class ConsulDataIT {
             assertThat(Launcher.exitOf(agent.spawn(), PATIENCE)).isEqualTo(1);
             assertThat(agent.log())
                     .contains("failed to import Consul state")
-                    .contains("no BoltDB file, or damaged")
+                    .contains("is not a BoltDB file")
                     .contains("to start without it, move");
         }
     }

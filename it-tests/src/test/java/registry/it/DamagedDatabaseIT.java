@@ -23,7 +23,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node whose database was damaged comes back with all that it had, if there are others. */
+/**
+ * Tests that a node with a damaged database recovers all of its state from the rest of the cluster.
+ */
 @ExtendWith(NodeLogs.class)
 final class DamagedDatabaseIT {
     private static final Duration PATIENCE = Duration.ofMinutes(4);
@@ -87,7 +89,10 @@ final class DamagedDatabaseIT {
         }
     }
 
-    /** Servers that are all damaged change nothing: two whole ones bring everything back. */
+    /**
+     * Verifies that servers leave their databases untouched when all of them are damaged, so that
+     * restoring two of the databases recovers all data.
+     */
     private static void foundNothing(Cluster cluster) throws Exception {
         List<Node> servers = cluster.servers();
         put(servers.getFirst(), "/v1/kv/before", "all were damaged");
@@ -161,23 +166,27 @@ final class DamagedDatabaseIT {
                         .until(() -> text(victim, "/v1/status/peers").split(",").length == 3);
             }
             System.out.printf(
-                    "damaged database: %s of %s: ready after %d ms, %d writes of others%n",
+                    "damaged database: %s on %s: ready after %d ms, %d writes through another server%n",
                     damage, victim, ready, others.acknowledged.get());
             await().atMost(PATIENCE)
                     .untilAsserted(() ->
-                            assertThat(load.missing()).as("%s of %s", damage, victim).isEmpty());
+                            assertThat(load.missing()).as("%s on %s", damage, victim).isEmpty());
             others.assertWell();
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
-                // A part of the manifest may be all that is needed.
+                // A truncated manifest may still be usable, so that case does not always cause a
+                // repair.
                 assertThat(victim.agent().log()).contains("replaced damaged database");
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }
         }
     }
 
-    /** Writes to another server, and looks there whether the victim's service is still known. */
+    /**
+     * A background client that writes to another server and verifies there that the victim's check
+     * keeps passing.
+     */
     private static final class Others implements AutoCloseable {
         private final Node node;
         private final AtomicInteger acknowledged = new AtomicInteger();
@@ -203,7 +212,7 @@ final class DamagedDatabaseIT {
                         wrong.add(checks.text());
                     }
                 } catch (IOException noLeader) {
-                    // Another one will come.
+                    // Retry in the next iteration, because the cluster may be electing a leader.
                 } catch (InterruptedException e) {
                     return;
                 }
@@ -213,7 +222,7 @@ final class DamagedDatabaseIT {
 
         void assertWell() throws Exception {
             close();
-            assertThat(wrong).as("the service without its passing check").isEmpty();
+            assertThat(wrong).as("responses without the service's passing check").isEmpty();
             assertThat(JSON.readTree(text(node, "/v1/kv/others/?keys")))
                     .hasSizeGreaterThanOrEqualTo(acknowledged.get());
         }
@@ -225,7 +234,7 @@ final class DamagedDatabaseIT {
         }
     }
 
-    /** What it says can be done as it is said. */
+    /** Runs the recovery commands exactly as they appear in the log. */
     @Test
     void aSingleServerSaysWhichCommandsBringItBack(@TempDir Path dir) throws Exception {
         try (AgentProcess agent = AgentProcess.agent().dataDir(dir.resolve("data")).start()) {

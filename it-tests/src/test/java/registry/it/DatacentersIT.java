@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient.Response;
 
-/** Two datacenters of one server each, which know each other and speak TLS. */
+/** Tests two federated datacenters that have one server each and use TLS. */
 final class DatacentersIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -98,7 +98,7 @@ final class DatacentersIT {
         assertThat(Dns.addresses(FIRST[1], "web.service.dc2.consul")).containsExactly("10.0.0.1 0");
         assertThat(here.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
         assertThat(here.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
-        // It would be the own members.
+        // The command fails because it could list only the local datacenter's members.
         assertThat(here.cli("members", "-datacenter=dc2").exit()).isEqualTo(1);
         assertThat(here.cli("members", "-wan").out())
                 .containsPattern("dc1-s1\\.dc1 .* alive")
@@ -150,7 +150,7 @@ final class DatacentersIT {
         }
     }
 
-    /** Without TLS; each cluster has its own key at first. */
+    /** Uses gossip encryption without TLS. The datacenters start with different keys. */
     @Test
     void datacentersMeetWithACommonKey() throws Exception {
         int[] first = Ports.free(5);
@@ -185,7 +185,6 @@ final class DatacentersIT {
                 .prepare();
     }
 
-    /** What needs a right of this agent's own token is judged there too. */
     @Test
     void snapshotsComeFromTheOtherDatacenter() throws Exception {
         String file = folder.resolve("far.snap").toString();

@@ -20,17 +20,20 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Data directories that earlier versions wrote still open, with all that is in them. Each folder of
- * {@code data/} holds those of a server and of a client agent that were killed, and what both
- * answered before. {@code dev/keep-data.sh} makes one when a stored row changes; none is ever
- * removed.
+ * Tests that data directories written by earlier versions can be opened without data loss. Each
+ * directory under {@code data/} contains the data directories of a killed server and client agent,
+ * and their API responses from before the kill. Run {@code dev/keep-data.sh} to add one when the
+ * storage format changes, and never remove one.
  */
 final class EarlierDataIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final String TOKEN = "33333333-3333-3333-3333-333333333333";
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Paths of the server, and what identifies a row of the answer. */
+    /**
+     * The API paths to read from the server, each with the field that identifies an element of its
+     * response.
+     */
     private static final Map<String, String> READS =
             new TreeMap<>(
                     Map.ofEntries(
@@ -78,12 +81,12 @@ final class EarlierDataIT {
         return JSON.readTree(agent.client().get("/v1/" + path, PATIENCE).body());
     }
 
-    /** Every member that was answered then is answered now; new ones may have come. */
+    /** Asserts that every field of the recorded response is unchanged. New fields are allowed. */
     private static void assertHolds(String where, JsonNode then, JsonNode now, String key) {
         if (then instanceof ObjectNode object) {
             for (var member : object.properties()) {
                 if (member.getKey().equals("Since")) {
-                    continue; // The catalogue tells an agent after its start.
+                    continue; // An agent learns this field from the catalog only after startup.
                 }
                 String at = where + "." + member.getKey();
                 assertThat(now.has(member.getKey())).as(at).isTrue();
@@ -96,7 +99,7 @@ final class EarlierDataIT {
                 for (JsonNode candidate : now) {
                     same = candidate.get(key).asText().equals(id) ? candidate : same;
                 }
-                assertThat(same).as("%s has %s", where, id).isNotNull();
+                assertThat(same).as("%s contains %s", where, id).isNotNull();
                 assertHolds(where + "/" + id, row, same, "");
             }
             assertThat(now).as(where).hasSize(then.size());

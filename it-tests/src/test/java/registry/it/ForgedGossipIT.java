@@ -68,8 +68,8 @@ final class ForgedGossipIT {
 
             try (Socket _ = send(records, clientPorts[2]);
                     Socket _ = send(records, serverPorts[2])) {
-                // The agents have understood the message: membership is what gossip is trusted
-                // with.
+                // Confirm that the message was accepted. Gossip is trusted for membership, so the
+                // forged member appears.
                 await().atMost(TIMEOUT)
                         .until(() ->
                                 get(server, "/v1/agent/members").toString().contains("invented"));

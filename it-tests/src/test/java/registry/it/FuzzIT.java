@@ -27,9 +27,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Thousands of requests that nobody should send: the agent answers each, dies of none, gives no 5xx
- * but those that Consul's clients test for, keeps what it had, gives the memory back, and starts
- * again with all that was left behind.
+ * Sends thousands of malformed requests to an agent. The agent must not hang, crash, lose data or
+ * leak memory, must return only known 5xx errors, and must be able to restart afterward.
  */
 final class FuzzIT {
     private static final Path CAPTURES =
@@ -42,7 +41,7 @@ final class FuzzIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final long MIB = 1024 * 1024;
 
-    /** A request line with a percent sign that no two hexadecimal digits follow. */
+    /** A request line with a percent sign that is not followed by two hexadecimal digits. */
     private static final Pattern BAD_ESCAPE = Pattern.compile("[^\\r\\n]*%(?![0-9a-fA-F]{2})");
 
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -59,7 +58,10 @@ final class FuzzIT {
     }
 
     /**
-     * @param patient whether to wait until the agent hangs up on slow senders, half a minute
+     * Runs the fuzz test with {@code count} inputs.
+     *
+     * @param awaitIdleTimeout whether to wait until the agent disconnects slow senders, which takes
+     *     about 30 seconds
      */
     private static void fuzz(int count, boolean patient) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
@@ -68,7 +70,8 @@ final class FuzzIT {
         try (AgentProcess agent = AgentProcess.agent().with("node_name", "keeper").start()) {
             List<Socket> slow = openSlowSenders(agent);
             keep(agent);
-            // The first fifth warms up: code and buffers that are there for good are no leak.
+            // Warm up with a fifth of the inputs, so that compiled code and permanent buffers do
+            // not count as a leak.
             send(agent, new FuzzInputs(random, CAPTURES), count / 5, judge);
             assertFaultless(agent, judge, seed);
             tidy(agent);
@@ -85,7 +88,7 @@ final class FuzzIT {
             tidy(agent);
             long after = residentAfterCollection(agent);
             System.out.printf(
-                    "fuzz: %d inputs %s, 0 hangs, answers %s, memory %d -> %d MiB, seed %d%n",
+                    "fuzz: %d inputs %s, 0 hangs, statuses %s, memory %d -> %d MiB, seed %d%n",
                     judge.sent.get(),
                     judge.kinds,
                     new TreeMap<>(judge.statuses),
@@ -93,7 +96,7 @@ final class FuzzIT {
                     after / MIB,
                     seed);
             assertThat(after - before)
-                    .as("growth of memory in bytes, seed %d", seed)
+                    .as("memory growth in bytes, seed %d", seed)
                     .isLessThan(64 * MIB);
             assertKept(agent);
 
@@ -104,13 +107,17 @@ final class FuzzIT {
     }
 
     private static void assertFaultless(AgentProcess agent, Judge judge, long seed) {
-        assertThat(agent.isAlive()).as("agent lives, seed %d\n%s", seed, agent.logTail()).isTrue();
+        assertThat(agent.isAlive())
+                .as("agent is running, seed %d\n%s", seed, agent.logTail())
+                .isTrue();
         assertThat(judge.faults)
-                .as("faults of %d inputs, seed %d\n%s", judge.sent.get(), seed, agent.logTail())
+                .as(
+                        "failures among %d inputs, seed %d\n%s",
+                        judge.sent.get(), seed, agent.logTail())
                 .isEmpty();
     }
 
-    /** What must survive. */
+    /** Writes the data that must survive the fuzzing. */
     private static void keep(AgentProcess agent) throws Exception {
         for (int i = 0; i < 100; i++) {
             put(agent, "/v1/kv/keep/" + i, "value " + i);
@@ -132,15 +139,15 @@ final class FuzzIT {
             assertThat(agent.client().get("/v1/kv/keep/" + i + "?raw", PATIENCE).text())
                     .isEqualTo("value " + i);
         }
-        assertThat(get(agent, "/v1/catalog/service/keep")).as("catalogue").hasSize(100);
-        // Not ?passing: an input may have made a check of the whole node, of an id that no URL
-        // holds.
+        assertThat(get(agent, "/v1/catalog/service/keep")).as("catalog").hasSize(100);
+        // Do not use ?passing: an input may have created a node-level check whose ID cannot be put
+        // in a URL to deregister it.
         JsonNode checks = get(agent, "/v1/health/checks/keep-local");
         assertThat(checks).as("checks of the local service").hasSize(1);
         assertThat(checks.get(0).get("Status").asText()).isEqualTo("passing");
     }
 
-    /** Removes what inputs have left, so that only a leak remains. */
+    /** Deletes the data that the inputs created, so that any remaining memory growth is a leak. */
     private static void tidy(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
             if (!key.asText().startsWith("keep")) {
@@ -205,7 +212,7 @@ final class FuzzIT {
         }
     }
 
-    /** Decides what answers are faults, and counts. */
+    /** A validator that counts responses and records the unacceptable ones. */
     private static final class Judge {
         final Map<String, String> faults = new ConcurrentHashMap<>();
         final Map<String, Integer> kinds = new ConcurrentHashMap<>();
@@ -223,7 +230,7 @@ final class FuzzIT {
             statuses.merge(answer.status(), 1, Integer::sum);
             String fault = fault(input, answer);
             if (fault != null) {
-                // One example of each will do.
+                // Keep one example of each failure.
                 faults.putIfAbsent(fault, input.shown());
             }
         }
@@ -234,7 +241,7 @@ final class FuzzIT {
                 return "hangs";
             }
             if (status == RawHttp.Answer.NONE) {
-                return input.wellFormed() ? "closed without an answer" : null;
+                return input.wellFormed() ? "connection closed without a response" : null;
             }
             String sent = new String(input.bytes(), UTF_8);
             boolean known =
@@ -255,8 +262,9 @@ final class FuzzIT {
     }
 
     /**
-     * Texts that Consul answers with 500: each that was captured, with quoted words and numbers
-     * open, and those of the refusals file, which says where each comes from.
+     * Returns patterns for the errors that Consul returns with status 500. They come from the
+     * recorded responses, with wildcards for quoted strings and numbers, and from {@code
+     * refusals.txt}, which cites the source of each.
      */
     private static List<Pattern> refusals() throws IOException {
         var patterns = new ArrayList<Pattern>();
@@ -288,7 +296,7 @@ final class FuzzIT {
                 Pattern.DOTALL);
     }
 
-    /** Connections that begin a request and then say nothing more, in its head or in its body. */
+    /** Opens connections that stall in the middle of the request headers or body. */
     private static List<Socket> openSlowSenders(AgentProcess agent) throws IOException {
         var sockets = new ArrayList<Socket>();
         for (int i = 0; i < SLOW_SENDERS; i++) {
@@ -309,7 +317,7 @@ final class FuzzIT {
         return sockets;
     }
 
-    /** The agent hangs up on all of them by itself, within its idle time. */
+    /** Waits until the agent has closed all of the connections because of its idle timeout. */
     private static void awaitHungUp(List<Socket> slow) {
         await().atMost(45, SECONDS)
                 .pollInterval(250, MILLISECONDS)
@@ -330,7 +338,7 @@ final class FuzzIT {
         }
     }
 
-    /** Resident bytes after the agent was made to collect its garbage. */
+    /** Forces garbage collection in the agent and returns its resident memory in bytes. */
     static long residentAfterCollection(AgentProcess agent) {
         String jcmd = System.getProperty("java.home") + "/bin/jcmd";
         for (int i = 0; i < 3; i++) {

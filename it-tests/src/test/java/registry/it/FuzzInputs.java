@@ -18,9 +18,9 @@ import java.util.Random;
 import java.util.stream.Stream;
 
 /**
- * Requests that no well-meaning client sends, many of them changed from captured good ones. They
- * never name what must survive (whatever begins with {@code keep}), never end the agent, and never
- * give it an address to connect to but 127.0.0.1.
+ * A generator of malformed HTTP requests, many of them mutations of recorded valid requests. The
+ * requests never refer to the baseline data (names that start with {@code keep}), never stop the
+ * agent, and never make it connect to an address other than 127.0.0.1.
  */
 final class FuzzInputs {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -89,7 +89,10 @@ final class FuzzInputs {
         "\u0001"
     };
 
-    /** The version and a header; after the bar the body. */
+    /**
+     * Requests with invalid framing, each as the HTTP version and headers, a {@code |}, and the
+     * body.
+     */
     private static final String[] BROKEN_FRAMES = {
         "1.1\r\nContent-Length: 99|some",
         "1.1\r\nContent-Length: -1|some",
@@ -113,18 +116,18 @@ final class FuzzInputs {
     private final Random random;
     private final List<Seed> seeds = new ArrayList<>();
 
-    /** A good request to be changed. */
+    /** A valid request to mutate. */
     private record Seed(String method, String path, byte[] body) {}
 
     /**
-     * One input.
+     * A generated request.
      *
-     * @param kind what sort of badness it is
-     * @param endOfInput whether the sender then closes its side
-     * @param wellFormed whether it is valid HTTP, so that an answer is due
+     * @param kind the category of malformation
+     * @param endOfInput whether the sender half-closes the connection after sending
+     * @param wellFormed whether the request is valid HTTP, so that the agent must respond
      */
     record Input(String kind, byte[] bytes, boolean endOfInput, boolean wellFormed) {
-        /** Its beginning, readable, for a failure message. */
+        /** Returns the kind, the size and the escaped first bytes, for a failure message. */
         String shown() {
             String text = new String(bytes, 0, Math.min(bytes.length, 700), ISO_8859_1);
             return kind + ", " + bytes.length + " bytes: " + JSON.valueToTree(text);
@@ -159,7 +162,7 @@ final class FuzzInputs {
                 method.equals("DELETE")
                         || path.contains("/operator/") && !method.equals("GET")
                         || path.contains("/snapshot")
-                        // With its key gone or empty it is an order to remove them all.
+                        // With a missing or empty key, this operation would delete all keys.
                         || request.path("body").toString().contains("delete-tree");
         if (!request.has("method") || ends || endless || parks || sweeps) {
             return;
@@ -187,7 +190,7 @@ final class FuzzInputs {
         };
     }
 
-    /** A captured body with one to three members replaced, dropped, renamed or added. */
+    /** Returns a recorded request with one to three JSON fields replaced, removed or added. */
     private Input wrongJson() {
         Seed seed = seedWithJson();
         JsonNode body = read(seed.body());
@@ -246,8 +249,8 @@ final class FuzzInputs {
     }
 
     /**
-     * A captured body with bytes lost, doubled or flipped; never one that holds an address to
-     * connect to.
+     * Returns a recorded request whose body is truncated or has random bytes overwritten. A body
+     * that may contain an address to connect to is only truncated.
      */
     private Input cutOrFlippedBody() {
         Seed seed = seedWithJson();
@@ -306,8 +309,8 @@ final class FuzzInputs {
             query.append(pick("&", "&", "&&", ";"));
         }
         if (random.nextInt(3) == 0) {
-            // A wait that could last is never sent: a request that parks rightly looks like one
-            // that hangs.
+            // Never send a long wait time, because a blocking query would be indistinguishable
+            // from a hang.
             query.append("wait=")
                     .append(pick(WAITS))
                     .append("&index=")

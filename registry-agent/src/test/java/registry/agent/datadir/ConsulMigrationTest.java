@@ -107,7 +107,10 @@ class ConsulMigrationTest {
                     assertThat(http.kindMembers().get("Header")).hasToString("{\"A\":[\"b\"]}");
                     assertThat(http.serviceId()).isEqualTo("web-1");
                 });
-        assertThat(read.skipped()).singleElement().asString().contains("kind OSService");
+        assertThat(read.skipped())
+                .singleElement()
+                .asString()
+                .contains("OSService checks are not supported");
     }
 
     @Test
