@@ -28,23 +28,23 @@ import registry.common.client.RegistryClient;
  * <p>This class is not thread-safe, except for {@link #client}, {@link #http} and {@link #log}.
  */
 public final class AgentProcess implements AutoCloseable {
-    private static final Duration READY = Duration.ofMinutes(3);
-    private static final Duration END = Duration.ofSeconds(20);
-    private static final Duration ASK = Duration.ofSeconds(5);
+    private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
     private static final int TAIL_LINES = 60;
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    private final Setup setup;
-    private final Path folder;
+    private final Builder setup;
+    private final Path directory;
     private final Path dataDir;
     private final Path configFile;
     private final Path log;
     private final RegistryClient client;
     private @Nullable Process process;
-    private boolean endExpected;
+    private boolean exitExpected;
 
     /** A builder for an agent's configuration and command line. See {@link #agent}. */
-    public static final class Setup {
+    public static final class Builder {
         private final Map<String, Object> config = new LinkedHashMap<>();
         private final List<String> arguments = new ArrayList<>();
         private final Map<String, String> environment = new LinkedHashMap<>();
@@ -55,7 +55,7 @@ public final class AgentProcess implements AutoCloseable {
         private @Nullable String token;
         private int[] ports = {};
 
-        private Setup() {
+        private Builder() {
             config.put("node_name", "n1");
             config.put("server", true);
             config.put("bootstrap_expect", 1);
@@ -65,13 +65,13 @@ public final class AgentProcess implements AutoCloseable {
         }
 
         /** Sets a top-level key of the configuration file, replacing any previous value. */
-        public Setup with(String key, Object value) {
+        public Builder with(String key, Object value) {
             config.put(key, value);
             return this;
         }
 
         /** Sets the secret ID of the ACL token that {@link AgentProcess#client} sends. */
-        public Setup token(String secret) {
+        public Builder token(String secret) {
             token = secret;
             return this;
         }
@@ -82,18 +82,18 @@ public final class AgentProcess implements AutoCloseable {
          * @param tokenType a key of {@code acl.tokens}, such as {@code initial_management}
          * @param secret the token's secret ID, which {@link AgentProcess#client} also sends
          */
-        public Setup denyByDefault(String use, String secret) {
+        public Builder denyByDefault(String tokenType, String secret) {
             var acl = new LinkedHashMap<String, Object>();
             acl.put("enabled", true);
             acl.put("default_policy", "deny");
-            acl.put("tokens", Map.of(use, secret));
+            acl.put("tokens", Map.of(tokenType, secret));
             return with("acl", acl).token(secret);
         }
 
         /**
          * Removes a key from the configuration file, such as one that this builder sets by default.
          */
-        public Setup without(String key) {
+        public Builder without(String key) {
             config.remove(key);
             return this;
         }
@@ -102,32 +102,32 @@ public final class AgentProcess implements AutoCloseable {
          * Sets the address at which this JVM reaches the HTTP API. The default is the agent's HTTP
          * port on 127.0.0.1.
          */
-        Setup reachedAt(String host, int port) {
+        Builder reachedAt(String host, int port) {
             api = URI.create("http://" + host + ":" + port);
             return this;
         }
 
         /** Appends command-line arguments after {@code agent -config-file FILE}. */
-        public Setup arguments(String... words) {
-            arguments.addAll(List.of(words));
+        public Builder arguments(String... args) {
+            arguments.addAll(List.of(args));
             return this;
         }
 
         /** Sets an environment variable of the process. */
-        public Setup environment(String name, String value) {
+        public Builder environment(String name, String value) {
             environment.put(name, value);
             return this;
         }
 
         /** Sets a command prefix, such as {@link Sandbox#commandPrefix}. */
-        public Setup behind(List<String> words) {
-            prefix = List.copyOf(words);
+        public Builder commandPrefix(List<String> args) {
+            prefix = List.copyOf(args);
             return this;
         }
 
         /** Sets the executable to run instead of {@code bin/registry}, such as a symlink to it. */
-        public Setup command(Path program) {
-            command = program;
+        public Builder command(Path executable) {
+            command = executable;
             return this;
         }
 
@@ -135,8 +135,8 @@ public final class AgentProcess implements AutoCloseable {
          * Sets a data directory that is kept when the agent is closed. By default, the agent uses a
          * temporary directory that is deleted.
          */
-        public Setup dataDir(Path folder) {
-            dataDir = folder;
+        public Builder dataDir(Path directory) {
+            dataDir = directory;
             return this;
         }
 
@@ -144,8 +144,8 @@ public final class AgentProcess implements AutoCloseable {
          * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. Free
          * ports are used unless exactly five are given.
          */
-        public Setup ports(int... five) {
-            ports = five.clone();
+        public Builder ports(int... agentPorts) {
+            ports = agentPorts.clone();
             return this;
         }
 
@@ -167,14 +167,14 @@ public final class AgentProcess implements AutoCloseable {
         }
     }
 
-    private AgentProcess(Setup setup) {
+    private AgentProcess(Builder setup) {
         this.setup = setup;
         try {
-            folder = Files.createTempDirectory("registry-it");
-            CleanupReaper.remove(folder);
-            dataDir = setup.dataDir == null ? folder.resolve("data") : setup.dataDir;
-            configFile = folder.resolve("agent.json");
-            log = folder.resolve("agent.log");
+            directory = Files.createTempDirectory("registry-it");
+            CleanupReaper.deleteOnExit(directory);
+            dataDir = setup.dataDir == null ? directory.resolve("data") : setup.dataDir;
+            configFile = directory.resolve("agent.json");
+            log = directory.resolve("agent.log");
             int[] ports = setup.ports.length == 5 ? setup.ports : Ports.free(5);
             setup.config.putIfAbsent("data_dir", dataDir.toString());
             setup.config.putIfAbsent("ports", portKeys(ports));
@@ -210,16 +210,16 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /** Sets the executable to run instead of {@code bin/registry} for subsequent starts. */
-    public void command(Path program) {
-        setup.command = program;
+    public void command(Path executable) {
+        setup.command = executable;
     }
 
     /**
      * Returns a builder whose defaults describe a single server named {@code n1} on free ports of
      * 127.0.0.1.
      */
-    public static Setup agent() {
-        return new Setup();
+    public static Builder agent() {
+        return new Builder();
     }
 
     /**
@@ -250,15 +250,15 @@ public final class AgentProcess implements AutoCloseable {
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         builder.environment()
                 .put("REGISTRY_JAVA_OPTS", System.getProperty("registry.javaOptions", ""));
         builder.environment().putAll(setup.environment);
         try {
             Process started = builder.start();
             process = started;
-            endExpected = false;
-            CleanupReaper.kill(started);
+            exitExpected = false;
+            CleanupReaper.killOnExit(started);
             return started;
         } catch (IOException e) {
             throw new IllegalStateException("failed to start " + command, e);
@@ -277,7 +277,7 @@ public final class AgentProcess implements AutoCloseable {
                     .pollInSameThread()
                     .pollDelay(Duration.ZERO)
                     .pollInterval(Duration.ofMillis(50))
-                    .atMost(READY)
+                    .atMost(READY_TIMEOUT)
                     .failFast("the agent exited", () -> !isAlive())
                     .until(this::isReady);
         } catch (ConditionTimeoutException | org.awaitility.core.TerminalFailureException e) {
@@ -297,15 +297,16 @@ public final class AgentProcess implements AutoCloseable {
      */
     public boolean isReady() {
         try {
-            var leader = client.get("/v1/status/leader", ASK);
+            var leader = client.get("/v1/status/leader", REQUEST_TIMEOUT);
             if (leader.status() != 200 || leader.text().length() <= 2) {
                 return false;
             }
-            var health = client.get("/v1/health/node/" + setup.config.get("node_name"), ASK);
+            var health =
+                    client.get("/v1/health/node/" + setup.config.get("node_name"), REQUEST_TIMEOUT);
             return health.status() == 200
                     && health.text().contains("\"serfHealth\"")
                     && health.text().contains("\"passing\"");
-        } catch (IOException notYet) {
+        } catch (IOException e) {
             return false;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -320,8 +321,8 @@ public final class AgentProcess implements AutoCloseable {
     /**
      * Returns whether the process has exited without a call to {@link #kill} or {@link #awaitExit}.
      */
-    public boolean endedByItself() {
-        return process != null && !process.isAlive() && !endExpected;
+    public boolean exitedUnexpectedly() {
+        return process != null && !process.isAlive() && !exitExpected;
     }
 
     /**
@@ -341,17 +342,17 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /** Returns the CPU time and resident memory of the process. */
-    public ProcessStats figures() {
+    public ProcessStats stats() {
         return ProcessStats.of(pid());
     }
 
     /** Simulates a crash by sending SIGKILL, and blocks until the process has exited. */
     public void kill() {
         if (isAlive()) {
-            endExpected = true;
+            exitExpected = true;
         }
         process().destroyForcibly();
-        awaitExit(END);
+        awaitExit(EXIT_TIMEOUT);
     }
 
     /**
@@ -368,7 +369,7 @@ public final class AgentProcess implements AutoCloseable {
             Awaitility.await()
                     .pollDelay(Duration.ZERO)
                     .pollInterval(Duration.ofMillis(1))
-                    .atMost(END)
+                    .atMost(EXIT_TIMEOUT)
                     .until(this::isStopped);
         }
     }
@@ -394,10 +395,10 @@ public final class AgentProcess implements AutoCloseable {
      *
      * @throws AssertionError if the process is still running after {@code timeout}
      */
-    public int awaitExit(Duration patience) {
-        endExpected = true;
+    public int awaitExit(Duration timeout) {
+        exitExpected = true;
         try {
-            return Launcher.exitOf(process(), patience);
+            return Launcher.awaitExit(process(), timeout);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted while waiting for the agent to exit", e);
@@ -431,8 +432,8 @@ public final class AgentProcess implements AutoCloseable {
      * Returns the temporary directory that contains the agent's configuration file and log. It is
      * deleted on {@link #close}.
      */
-    public Path folder() {
-        return folder;
+    public Path directory() {
+        return directory;
     }
 
     /** Runs {@code registry ARGS} against this agent and waits for the command to exit. */
@@ -466,7 +467,7 @@ public final class AgentProcess implements AutoCloseable {
         if (isAlive()) {
             kill();
         }
-        removeTree(folder);
+        deleteRecursively(directory);
     }
 
     private static Map<String, Integer> portKeys(int[] ports) {
@@ -480,7 +481,7 @@ public final class AgentProcess implements AutoCloseable {
                 "grpc", -1);
     }
 
-    private static void removeTree(Path root) {
+    private static void deleteRecursively(Path root) {
         try (Stream<Path> files = Files.walk(root)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.deleteIfExists(file);

@@ -29,7 +29,7 @@ public final class CleanupReaper {
             eval "$todo"
             """;
 
-    private static @Nullable OutputStream list;
+    private static @Nullable OutputStream commands;
 
     private CleanupReaper() {}
 
@@ -37,48 +37,48 @@ public final class CleanupReaper {
      * Registers a one-line shell command to run on exit. The command runs even if the resource has
      * already been released, so it must be idempotent.
      */
-    static synchronized void undo(String line) {
+    static synchronized void runOnExit(String line) {
         try {
-            if (list == null) {
-                list =
+            if (commands == null) {
+                commands =
                         new ProcessBuilder("setsid", "sh", "-c", SCRIPT)
                                 .redirectOutput(Redirect.DISCARD)
                                 .redirectError(Redirect.DISCARD)
                                 .start()
                                 .getOutputStream();
             }
-            list.write((line + "\n").getBytes(UTF_8));
-            list.flush();
+            commands.write((line + "\n").getBytes(UTF_8));
+            commands.flush();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     /** Kills the process when this JVM exits, unless its PID has been reused. */
-    public static void kill(Process process) {
-        undo(
+    public static void killOnExit(Process process) {
+        runOnExit(
                 "[ \"$(%s)\" = %s ] && kill -9 %d"
                         .formatted(
                                 "sed 's/.*) //' /proc/%d/stat | cut -d' ' -f20"
                                         .formatted(process.pid()),
-                                began(process.pid()),
+                                startTime(process.pid()),
                                 process.pid()));
     }
 
     /** Deletes the file or directory when this JVM exits. The path must be unique to this JVM. */
-    static void remove(Path folder) {
-        undo("rm -rf --one-file-system '" + folder + "'");
+    static void deleteOnExit(Path path) {
+        runOnExit("rm -rf --one-file-system '" + path + "'");
     }
 
     /**
      * Returns the start time of a process in clock ticks since boot, or {@code "-"} if the process
      * has exited.
      */
-    static String began(long pid) {
+    static String startTime(long pid) {
         try {
             String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));
             return stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[19];
-        } catch (IOException gone) {
+        } catch (IOException e) {
             return "-";
         }
     }

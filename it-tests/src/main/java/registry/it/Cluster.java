@@ -27,10 +27,10 @@ import org.jspecify.annotations.Nullable;
  * <p>This class is not thread-safe, but the nodes' HTTP clients are.
  */
 public final class Cluster implements AutoCloseable {
-    private static final Duration READY = Duration.ofSeconds(180);
-    private static final Duration ASK = Duration.ofSeconds(2);
-    private static final int HTTP = 8500;
-    private static final int DNS = 8600;
+    private static final Duration READY_TIMEOUT = Duration.ofSeconds(180);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
+    private static final int HTTP_PORT = 8500;
+    private static final int DNS_PORT = 8600;
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final @Nullable Network network;
@@ -41,7 +41,7 @@ public final class Cluster implements AutoCloseable {
     private int preparedGuests;
 
     /** A builder for a cluster. See {@link Cluster#of}. */
-    public static final class Plan {
+    public static final class Builder {
         private final int servers;
         private final Map<String, Object> config = new LinkedHashMap<>();
         private final Map<String, String> environment = new LinkedHashMap<>();
@@ -52,12 +52,12 @@ public final class Cluster implements AutoCloseable {
         private boolean clocks;
         private String token = "";
 
-        private Plan(int servers) {
+        private Builder(int servers) {
             this.servers = servers;
         }
 
         /** Sets the number of client agents. */
-        public Plan clients(int count) {
+        public Builder clients(int count) {
             clients = count;
             return this;
         }
@@ -66,25 +66,25 @@ public final class Cluster implements AutoCloseable {
          * Sets the number of additional servers that are prepared but not started. They have no
          * {@code bootstrap_expect} and are numbered after the initial servers.
          */
-        public Plan later(int servers) {
+        public Builder later(int servers) {
             later = servers;
             return this;
         }
 
         /** Sets a key of every node's configuration. */
-        public Plan with(String key, Object value) {
+        public Builder with(String key, Object value) {
             config.put(key, value);
             return this;
         }
 
         /** Sets the secret ID of the ACL token that {@link Node#client} sends. */
-        public Plan token(String secret) {
+        public Builder token(String secret) {
             token = secret;
             return this;
         }
 
         /** Sets an environment variable of every node's process. */
-        public Plan environment(String variable, String value) {
+        public Builder environment(String variable, String value) {
             environment.put(variable, value);
             return this;
         }
@@ -93,7 +93,7 @@ public final class Cluster implements AutoCloseable {
          * Gives each node its own {@link CrashableDisk} of the given size, for disk-full and
          * power-loss tests. Requires root.
          */
-        public Plan disks(int mebibytes) {
+        public Builder disks(int mebibytes) {
             diskMebibytes = mebibytes;
             return this;
         }
@@ -101,13 +101,13 @@ public final class Cluster implements AutoCloseable {
         /**
          * Gives each node its own wall clock, for clock skew tests. See {@link Cluster#hasClocks}.
          */
-        public Plan clocks() {
+        public Builder clocks() {
             clocks = true;
             return this;
         }
 
         /** Runs the nodes on loopback addresses even if network namespaces are available. */
-        public Plan onLoopback() {
+        public Builder onLoopback() {
             onLoopback = true;
             return this;
         }
@@ -156,8 +156,8 @@ public final class Cluster implements AutoCloseable {
      * Returns a builder for a cluster with the given number of servers. Servers are named s1, s2
      * and so on, and client agents c1, c2 and so on.
      */
-    public static Plan of(int servers) {
-        return new Plan(servers);
+    public static Builder of(int servers) {
+        return new Builder(servers);
     }
 
     private static @Nullable Network openNetwork(int size) {
@@ -177,7 +177,7 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    private void addNodes(Plan plan) throws IOException {
+    private void addNodes(Builder plan) throws IOException {
         List<String> addresses =
                 network == null
                         ? loopback(plan.servers + plan.later + plan.clients)
@@ -208,15 +208,15 @@ public final class Cluster implements AutoCloseable {
     }
 
     private Node node(
-            Plan plan,
+            Builder plan,
             String name,
             String address,
             boolean server,
             List<String> seeds,
-            boolean founds)
+            boolean initialVoter)
             throws IOException {
-        AgentProcess.Setup setup = setup(name, address, server).token(plan.token);
-        if (founds) {
+        AgentProcess.Builder setup = setup(name, address, server).token(plan.token);
+        if (initialVoter) {
             setup.with("bootstrap_expect", plan.servers);
         }
         if (plan.servers + plan.later + plan.clients > 1) {
@@ -231,13 +231,13 @@ public final class Cluster implements AutoCloseable {
         CrashableDisk disk =
                 plan.diskMebibytes > 0 ? CrashableDisk.ofMebibytes(plan.diskMebibytes) : null;
         if (disk != null) {
-            setup.dataDir(disk.folder().resolve("data"));
+            setup.dataDir(disk.directory().resolve("data"));
         }
-        return place(setup, name, address, server, 0, disk, clock);
+        return createNode(setup, name, address, server, 0, disk, clock);
     }
 
-    private static AgentProcess.Setup setup(String name, String address, boolean server) {
-        AgentProcess.Setup setup =
+    private static AgentProcess.Builder setup(String name, String address, boolean server) {
+        AgentProcess.Builder setup =
                 AgentProcess.agent()
                         .with("node_name", name)
                         .with("bind_addr", address)
@@ -247,8 +247,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /** Creates the node on its host, with {@code portOffset} added to its HTTP and DNS ports. */
-    private Node place(
-            AgentProcess.Setup setup,
+    private Node createNode(
+            AgentProcess.Builder setup,
             String name,
             String address,
             boolean server,
@@ -256,18 +256,19 @@ public final class Cluster implements AutoCloseable {
             @Nullable CrashableDisk disk,
             @Nullable FakeWallClock clock)
             throws IOException {
-        int http = HTTP + portOffset;
-        int dns = DNS + portOffset;
+        int http = HTTP_PORT + portOffset;
+        int dns = DNS_PORT + portOffset;
         setup.ports(http, dns, 8301, 8300, 8302);
         if (network == null) {
             setup.with("client_addr", address).reachedAt(address, http);
             return new Node(
                     name, address, server, dns, setup.prepare(), List.of(), null, disk, clock);
         }
-        var door = new NamespaceSockets(network.file(address), http);
-        List<String> entry = network.entry(address);
-        setup.behind(entry).reachedAt("127.0.0.1", door.outsidePort());
-        return new Node(name, address, server, dns, setup.prepare(), entry, door, disk, clock);
+        var sockets = new NamespaceSockets(network.namespaceFile(address), http);
+        List<String> commandPrefix = network.commandPrefix(address);
+        setup.commandPrefix(commandPrefix).reachedAt("127.0.0.1", sockets.proxyPort());
+        return new Node(
+                name, address, server, dns, setup.prepare(), commandPrefix, sockets, disk, clock);
     }
 
     /** Adds a host without an agent to the network and returns its address. */
@@ -295,11 +296,11 @@ public final class Cluster implements AutoCloseable {
      */
     public Node prepareGuest(String name, String address, Map<String, ?> config) {
         boolean server = Boolean.TRUE.equals(config.get("server"));
-        AgentProcess.Setup setup = setup(name, address, server);
+        AgentProcess.Builder setup = setup(name, address, server);
         config.forEach(setup::with);
-        int portOffset = 1 + preparedGuests++ % (DNS - HTTP - 1);
+        int portOffset = 1 + preparedGuests++ % (DNS_PORT - HTTP_PORT - 1);
         try {
-            Node guest = place(setup, name, address, server, portOffset, null, null);
+            Node guest = createNode(setup, name, address, server, portOffset, null, null);
             guests.add(guest);
             return guest;
         } catch (IOException e) {
@@ -361,13 +362,13 @@ public final class Cluster implements AutoCloseable {
             }
         }
         return votes.entrySet().stream()
-                .filter(vote -> vote.getValue() > expected() / 2)
+                .filter(vote -> vote.getValue() > expectedServerCount() / 2)
                 .flatMap(vote ->
                         servers().stream().filter(server -> vote.getKey().equals(server.address())))
                 .findFirst();
     }
 
-    private long expected() {
+    private long expectedServerCount() {
         return servers().stream()
                 .filter(server -> !later.contains(server) || server.agent().isAlive())
                 .count();
@@ -375,8 +376,8 @@ public final class Cluster implements AutoCloseable {
 
     private static Optional<String> leaderSeenBy(Node node) {
         try {
-            var answer = node.client().get("/v1/status/leader", ASK);
-            String text = answer.isOk() ? JSON.readTree(answer.body()).asText() : "";
+            var response = node.client().get("/v1/status/leader", REQUEST_TIMEOUT);
+            String text = response.isOk() ? JSON.readTree(response.body()).asText() : "";
             int colon = text.lastIndexOf(':');
             return colon < 0 ? Optional.empty() : Optional.of(text.substring(0, colon));
         } catch (IOException unreachable) {
@@ -392,7 +393,7 @@ public final class Cluster implements AutoCloseable {
         return Awaitility.await()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(READY)
+                .atMost(READY_TIMEOUT)
                 .until(this::leader, Optional::isPresent)
                 .orElseThrow();
     }
@@ -402,16 +403,16 @@ public final class Cluster implements AutoCloseable {
         Awaitility.await()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(50))
-                .atMost(READY)
-                .until(() -> allCount(alive));
+                .atMost(READY_TIMEOUT)
+                .until(() -> allReportAliveMembers(alive));
     }
 
     /** Returns whether every running node reports all nodes as alive. */
     public boolean allKnowAll() {
-        return allCount(nodes.size());
+        return allReportAliveMembers(nodes.size());
     }
 
-    private boolean allCount(int alive) {
+    private boolean allReportAliveMembers(int alive) {
         return nodes.stream()
                 .filter(node -> node.agent().isAlive())
                 .allMatch(node -> membersSeenBy(node) == alive);
@@ -421,7 +422,7 @@ public final class Cluster implements AutoCloseable {
         try {
             int alive = 0;
             for (JsonNode member :
-                    JSON.readTree(node.client().get("/v1/agent/members", ASK).body())) {
+                    JSON.readTree(node.client().get("/v1/agent/members", REQUEST_TIMEOUT).body())) {
                 alive += member.path("Status").asInt() == 1 ? 1 : 0;
             }
             return alive;
@@ -488,19 +489,19 @@ public final class Cluster implements AutoCloseable {
      * Drops packets from the {@code sources} to port 8300 of the {@code targets}, as a firewall
      * would. Connections in the opposite direction are not affected.
      */
-    public void closePort(Collection<Node> at, Collection<Node> to) {
+    public void closePort(Collection<Node> targets, Collection<Node> sources) {
         Network net = network();
-        for (Node one : at) {
-            to.stream()
+        for (Node one : targets) {
+            sources.stream()
                     .filter(other -> other != one)
-                    .forEach(other -> net.close(other.address(), one.address()));
+                    .forEach(other -> net.blockRpcPort(other.address(), one.address()));
         }
         net.apply();
     }
 
     /** Adds latency to every packet that this node sends or receives. */
-    public void delay(Node node, Duration by) {
-        network().delay(node.address(), by);
+    public void delay(Node node, Duration latency) {
+        network().delay(node.address(), latency);
     }
 
     /** Removes all network faults. */
@@ -540,11 +541,11 @@ public final class Cluster implements AutoCloseable {
         victims.forEach(Node::pause);
         try {
             for (Node node : victims) {
-                node.disk().take();
+                node.disk().captureImage();
             }
             kill(victims);
             for (Node node : victims) {
-                node.disk().putBack();
+                node.disk().restoreImage();
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -561,8 +562,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /** Returns the nodes whose process has exited without being killed or stopped by the test. */
-    public List<Node> endedByThemselves() {
-        return nodes.stream().filter(node -> node.agent().endedByItself()).toList();
+    public List<Node> unexpectedlyExitedNodes() {
+        return nodes.stream().filter(node -> node.agent().exitedUnexpectedly()).toList();
     }
 
     /** Kills all nodes and deletes their files, disks and network namespaces. */

@@ -48,14 +48,14 @@ public final class CrashableDisk implements AutoCloseable {
 
     private final Path base;
     private final Path image;
-    private final Path left;
+    private final Path capturedImage;
     private final Path mountPoint;
     private @Nullable Process freezer;
 
     private CrashableDisk(Path base) {
         this.base = base;
         image = base.resolve("disk.img");
-        left = base.resolve("left.img");
+        capturedImage = base.resolve("left.img");
         mountPoint = base.resolve("disk");
     }
 
@@ -66,8 +66,8 @@ public final class CrashableDisk implements AutoCloseable {
      */
     public static CrashableDisk ofMebibytes(int size) throws IOException {
         var disk = new CrashableDisk(Files.createTempDirectory("registry-power"));
-        CleanupReaper.remove(disk.base);
-        CleanupReaper.undo("umount -l '" + disk.mountPoint + "'");
+        CleanupReaper.deleteOnExit(disk.base);
+        CleanupReaper.runOnExit("umount -l '" + disk.mountPoint + "'");
         try {
             Files.createDirectory(disk.mountPoint);
             disk.run("truncate", "-s", size + "M", disk.image.toString());
@@ -81,7 +81,7 @@ public final class CrashableDisk implements AutoCloseable {
     }
 
     /** Returns the mount point. */
-    public Path folder() {
+    public Path directory() {
         return mountPoint;
     }
 
@@ -89,32 +89,32 @@ public final class CrashableDisk implements AutoCloseable {
      * Simulates a power loss: stops the agents, captures the disk image, kills the agents, and
      * mounts the captured image at {@link #directory}.
      */
-    public void cut(AgentProcess... agents) throws IOException {
+    public void cutPower(AgentProcess... agents) throws IOException {
         for (AgentProcess agent : agents) {
             agent.signal("STOP");
         }
-        cutWithoutProcesses(() -> List.of(agents).forEach(AgentProcess::kill));
+        cutPowerWith(() -> List.of(agents).forEach(AgentProcess::kill));
     }
 
     /**
      * Simulates a power loss. {@code closeFiles} runs after the image is captured and must close
      * all open files on the disk.
      */
-    void cutWithoutProcesses(Runnable end) throws IOException {
-        take();
-        end.run();
-        putBack();
+    void cutPowerWith(Runnable closeFiles) throws IOException {
+        captureImage();
+        closeFiles.run();
+        restoreImage();
     }
 
     /** Copies the current disk image. */
-    void take() throws IOException {
-        run("cp", "--sparse=always", image.toString(), left.toString());
+    void captureImage() throws IOException {
+        run("cp", "--sparse=always", image.toString(), capturedImage.toString());
     }
 
     /** Replaces the disk with the captured image. No files may be open on the disk. */
-    void putBack() throws IOException {
+    void restoreImage() throws IOException {
         unmount();
-        run("mv", left.toString(), image.toString());
+        run("mv", capturedImage.toString(), image.toString());
         mount();
     }
 
@@ -158,12 +158,12 @@ public final class CrashableDisk implements AutoCloseable {
         run("sh", "-c", UNMOUNT, "unmount", mountPoint.toString());
     }
 
-    private void run(String... words) throws IOException {
+    private void run(String... args) throws IOException {
         var command = new ArrayList<>(List.of("env", "PATH=/usr/sbin:/sbin:/usr/bin:/bin"));
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         Launcher.Result result = Launcher.run(command, Map.of(), "");
         if (result.exit() != 0) {
-            throw new IOException(String.join(" ", words) + ": " + result.all().strip());
+            throw new IOException(String.join(" ", args) + ": " + result.all().strip());
         }
     }
 

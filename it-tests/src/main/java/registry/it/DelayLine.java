@@ -31,7 +31,8 @@ final class DelayLine implements AutoCloseable {
      *
      * @param namespace the file of the network namespace in which to create the devices
      */
-    static DelayLine open(Path namespace, String one, String other) throws IOException {
+    static DelayLine open(Path namespace, String firstDevice, String secondDevice)
+            throws IOException {
         String script;
         try (InputStream in = DelayLine.class.getResourceAsStream("delay.py")) {
             script = new String(Objects.requireNonNull(in).readAllBytes(), UTF_8);
@@ -44,14 +45,14 @@ final class DelayLine implements AutoCloseable {
                                         "python3",
                                         "-c",
                                         script,
-                                        one,
-                                        other))
+                                        firstDevice,
+                                        secondDevice))
                         .redirectError(Redirect.INHERIT)
                         .start();
-        CleanupReaper.kill(process);
+        CleanupReaper.killOnExit(process);
         var line = new DelayLine(process);
-        var said = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
-        if (!"ready".equals(said.readLine())) {
+        var output = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
+        if (!"ready".equals(output.readLine())) {
             line.close();
             throw new IOException(
                     "failed to create TAP devices: python3 and /dev/net/tun are required");
@@ -60,7 +61,7 @@ final class DelayLine implements AutoCloseable {
     }
 
     /** Sets the delay for subsequent frames. Frames are never reordered. */
-    void set(Duration delay) throws IOException {
+    void setDelay(Duration delay) throws IOException {
         delays.write((delay.toMillis() + "\n").getBytes(UTF_8));
         delays.flush();
     }

@@ -21,39 +21,40 @@ import java.util.Optional;
  * from {@code clock.c}.
  */
 final class FakeWallClock implements AutoCloseable {
-    private final Path preloaded;
-    private final Path ahead;
+    private final Path library;
+    private final Path offsetFile;
 
-    private FakeWallClock(Path preloaded, Path ahead) {
-        this.preloaded = preloaded;
-        this.ahead = ahead;
+    private FakeWallClock(Path library, Path offsetFile) {
+        this.library = library;
+        this.offsetFile = offsetFile;
     }
 
     /** Returns a clock with an offset of zero, or empty if the library cannot be compiled. */
     static Optional<FakeWallClock> open() throws IOException {
-        if (Compiled.LIBRARY.isEmpty()) {
+        if (LibraryHolder.LIBRARY.isEmpty()) {
             return Optional.empty();
         }
         var clock =
                 new FakeWallClock(
-                        Compiled.LIBRARY.get(), Files.createTempFile("registry-clock", ".ahead"));
-        CleanupReaper.remove(clock.ahead);
-        clock.set(Duration.ZERO);
+                        LibraryHolder.LIBRARY.get(),
+                        Files.createTempFile("registry-clock", ".ahead"));
+        CleanupReaper.deleteOnExit(clock.offsetFile);
+        clock.setOffset(Duration.ZERO);
         return Optional.of(clock);
     }
 
     /** A holder that compiles the library on first use. */
-    private static final class Compiled {
+    private static final class LibraryHolder {
         static final Optional<Path> LIBRARY = compile();
     }
 
     private static Optional<Path> compile() {
         try (InputStream in = FakeWallClock.class.getResourceAsStream("clock.c")) {
-            Path folder = Files.createTempDirectory("registry-clock");
-            CleanupReaper.remove(folder);
-            Path source = folder.resolve("clock.c");
+            Path directory = Files.createTempDirectory("registry-clock");
+            CleanupReaper.deleteOnExit(directory);
+            Path source = directory.resolve("clock.c");
             Files.copy(Objects.requireNonNull(in), source);
-            return compile(source, folder.resolve("clock.so"));
+            return compile(source, directory.resolve("clock.so"));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -75,20 +76,20 @@ final class FakeWallClock implements AutoCloseable {
 
     /** Returns the environment variables that make a process use this clock. */
     Map<String, String> environment() {
-        return Map.of("LD_PRELOAD", preloaded.toString(), "REGISTRY_IT_CLOCK", ahead.toString());
+        return Map.of("LD_PRELOAD", library.toString(), "REGISTRY_IT_CLOCK", offsetFile.toString());
     }
 
     /**
      * Sets the offset from the real time, truncated to seconds. A negative offset moves the clock
      * backward. The change takes effect immediately.
      */
-    void set(Duration by) {
+    void setOffset(Duration offset) {
         ByteBuffer seconds =
                 ByteBuffer.allocate(Long.BYTES)
                         .order(ByteOrder.nativeOrder())
-                        .putLong(by.toSeconds())
+                        .putLong(offset.toSeconds())
                         .flip();
-        try (var file = FileChannel.open(ahead, StandardOpenOption.WRITE)) {
+        try (var file = FileChannel.open(offsetFile, StandardOpenOption.WRITE)) {
             file.write(seconds, 0);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -97,6 +98,6 @@ final class FakeWallClock implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        Files.deleteIfExists(ahead);
+        Files.deleteIfExists(offsetFile);
     }
 }

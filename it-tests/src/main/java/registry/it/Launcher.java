@@ -47,7 +47,7 @@ public final class Launcher {
     }
 
     /** Returns the path of {@code bin/registry-haproxy}. */
-    public static Path companion() {
+    public static Path registryHaproxy() {
         return home().resolve("bin/registry-haproxy");
     }
 
@@ -57,15 +57,19 @@ public final class Launcher {
      *
      * @param log the file that receives the output of both processes
      */
-    public static Process startCompanion(Path input, Path log) throws IOException {
+    public static Process startRegistryHaproxy(Path configFile, Path log) throws IOException {
         var builder =
                 new ProcessBuilder(
-                                companion().toString(), "run", "-exec", "-config", input.toString())
+                                registryHaproxy().toString(),
+                                "run",
+                                "-exec",
+                                "-config",
+                                configFile.toString())
                         .redirectErrorStream(true)
                         .redirectOutput(log.toFile());
-        forgetConsulVariables(builder);
+        removeConsulVariables(builder);
         Process process = builder.start();
-        CleanupReaper.kill(process);
+        CleanupReaper.killOnExit(process);
         return process;
     }
 
@@ -99,12 +103,12 @@ public final class Launcher {
                         new ProcessBuilder(command)
                                 .redirectOutput(out.toFile())
                                 .redirectError(err.toFile());
-                forgetConsulVariables(builder);
+                removeConsulVariables(builder);
                 builder.environment().putAll(environment);
                 Process process = builder.start();
                 try (var in = process.getOutputStream()) {
                     in.write(stdin.getBytes(StandardCharsets.UTF_8));
-                } catch (IOException gone) {
+                } catch (IOException ignored) {
                     // A command that does not read its input may already have exited.
                 }
                 if (!process.waitFor(30, TimeUnit.SECONDS)) {
@@ -131,13 +135,13 @@ public final class Launcher {
      *
      * @throws AssertionError if the process is still running after {@code timeout}
      */
-    static int exitOf(Process process, Duration patience) throws InterruptedException {
-        if (!process.waitFor(patience.toMillis(), TimeUnit.MILLISECONDS)) {
+    static int awaitExit(Process process, Duration timeout) throws InterruptedException {
+        if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
             throw new AssertionError(
                     "process "
                             + process.pid()
                             + " is still running after "
-                            + patience.toMillis()
+                            + timeout.toMillis()
                             + " ms");
         }
         return process.exitValue();
@@ -147,7 +151,7 @@ public final class Launcher {
      * Removes all {@code CONSUL_*} and {@code REGISTRY_*} variables, which could point the process
      * or its children at a different agent.
      */
-    public static void forgetConsulVariables(ProcessBuilder builder) {
+    public static void removeConsulVariables(ProcessBuilder builder) {
         builder.environment()
                 .keySet()
                 .removeIf(name -> name.startsWith("CONSUL_") || name.startsWith("REGISTRY_"));

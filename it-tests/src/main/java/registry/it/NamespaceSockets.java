@@ -29,11 +29,11 @@ import java.util.concurrent.Executors;
  */
 final class NamespaceSockets implements AutoCloseable {
     private static final int CLONE_NEWNET = 0x40000000;
-    private static final int BUFFER = 65_536;
+    private static final int BUFFER_BYTES = 65_536;
 
-    private final ExecutorService inside =
+    private final ExecutorService namespaceExecutor =
             Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("netns").factory());
-    private final ServerSocketChannel outside;
+    private final ServerSocketChannel proxyListener;
     private final int port;
 
     /**
@@ -44,33 +44,35 @@ final class NamespaceSockets implements AutoCloseable {
      */
     NamespaceSockets(Path namespace, int port) throws IOException {
         this.port = port;
-        inside(() -> {
+        callInNamespace(() -> {
             enter(namespace);
             return true;
         });
-        outside = ServerSocketChannel.open(StandardProtocolFamily.INET);
-        outside.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.free(1)[0]));
+        proxyListener = ServerSocketChannel.open(StandardProtocolFamily.INET);
+        proxyListener.bind(
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.free(1)[0]));
         Thread.ofVirtual().name("netns-accept").start(this::accept);
     }
 
     /** Returns the proxy's port on the host's 127.0.0.1. */
-    int outsidePort() throws IOException {
-        return ((InetSocketAddress) outside.getLocalAddress()).getPort();
+    int proxyPort() throws IOException {
+        return ((InetSocketAddress) proxyListener.getLocalAddress()).getPort();
     }
 
     /** Opens a TCP listener in the namespace. */
     ServerSocketChannel listen(InetSocketAddress address) throws IOException {
-        return inside(() -> ServerSocketChannel.open(StandardProtocolFamily.INET).bind(address));
+        return callInNamespace(
+                () -> ServerSocketChannel.open(StandardProtocolFamily.INET).bind(address));
     }
 
     /** Opens a UDP socket in the namespace. */
     DatagramChannel openDatagramChannel() throws IOException {
-        return inside(() -> DatagramChannel.open(StandardProtocolFamily.INET));
+        return callInNamespace(() -> DatagramChannel.open(StandardProtocolFamily.INET));
     }
 
-    private <T> T inside(Callable<T> action) throws IOException {
+    private <T> T callInNamespace(Callable<T> action) throws IOException {
         try {
-            return inside.submit(action).get();
+            return namespaceExecutor.submit(action).get();
         } catch (ExecutionException e) {
             throw new IOException("operation failed in the network namespace", e);
         } catch (InterruptedException e) {
@@ -89,10 +91,10 @@ final class NamespaceSockets implements AutoCloseable {
                         FunctionDescriptor.of(
                                 ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
                         Linker.Option.firstVariadicArg(2));
-        var ofTwo =
+        var twoIntArguments =
                 FunctionDescriptor.of(
                         ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.JAVA_INT);
-        var setns = linker.downcallHandle(lookup.find("setns").orElseThrow(), ofTwo);
+        var setns = linker.downcallHandle(lookup.find("setns").orElseThrow(), twoIntArguments);
         var close =
                 linker.downcallHandle(
                         lookup.find("close").orElseThrow(),
@@ -102,9 +104,9 @@ final class NamespaceSockets implements AutoCloseable {
             if (file < 0) {
                 throw new IOException("failed to open network namespace " + namespace);
             }
-            int refused = (int) setns.invokeExact(file, CLONE_NEWNET);
+            int result = (int) setns.invokeExact(file, CLONE_NEWNET);
             int ignored = (int) close.invokeExact(file);
-            if (refused != 0) {
+            if (result != 0) {
                 throw new IOException("failed to enter network namespace " + namespace);
             }
         } catch (IOException e) {
@@ -117,7 +119,7 @@ final class NamespaceSockets implements AutoCloseable {
     private void accept() {
         try {
             while (true) {
-                SocketChannel caller = outside.accept();
+                SocketChannel caller = proxyListener.accept();
                 Thread.ofVirtual().name("netns-relay").start(() -> relay(caller));
             }
         } catch (IOException closed) {
@@ -132,20 +134,20 @@ final class NamespaceSockets implements AutoCloseable {
     private void relay(SocketChannel caller) {
         try (caller;
                 SocketChannel agent =
-                        inside(() -> SocketChannel.open(StandardProtocolFamily.INET))) {
+                        callInNamespace(() -> SocketChannel.open(StandardProtocolFamily.INET))) {
             try {
                 caller.setOption(StandardSocketOptions.TCP_NODELAY, true);
                 agent.setOption(StandardSocketOptions.TCP_NODELAY, true);
                 agent.connect(new InetSocketAddress("127.0.0.1", port));
-                Thread back =
+                Thread responsePump =
                         Thread.ofVirtual().name("netns-response").start(() -> pump(agent, caller));
                 pump(caller, agent);
-                back.join();
-            } catch (IOException refused) {
+                responsePump.join();
+            } catch (IOException e) {
                 // Report the failed connection to the caller as a TCP reset.
                 caller.setOption(StandardSocketOptions.SO_LINGER, 0);
             }
-        } catch (IOException gone) {
+        } catch (IOException ignored) {
             // One side has disconnected, and both sockets are now closed.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -153,7 +155,7 @@ final class NamespaceSockets implements AutoCloseable {
     }
 
     private static void pump(SocketChannel from, SocketChannel to) {
-        var buffer = ByteBuffer.allocate(BUFFER);
+        var buffer = ByteBuffer.allocate(BUFFER_BYTES);
         try {
             while (from.read(buffer) >= 0) {
                 buffer.flip();
@@ -179,7 +181,7 @@ final class NamespaceSockets implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        outside.close();
-        inside.shutdownNow();
+        proxyListener.close();
+        namespaceExecutor.shutdownNow();
     }
 }

@@ -52,7 +52,7 @@ final class Network implements AutoCloseable {
                     done
                     """;
 
-    private static final String ADD =
+    private static final String ADD_HOST =
             """
             ip netns add NODE
             ip -n NODE link set lo up
@@ -63,7 +63,7 @@ final class Network implements AutoCloseable {
             """;
 
     /** A script that reconnects a node to the bridge through a {@link DelayLine}. */
-    private static final String SLOW =
+    private static final String ADD_DELAY =
             """
             set -e
             ip -n HUB link add dNUMBER type bridge
@@ -73,7 +73,7 @@ final class Network implements AutoCloseable {
             ip -n HUB link set pNUMBER master dNUMBER
             """;
 
-    private static final String QUICK =
+    private static final String REMOVE_DELAY =
             """
             ip -n HUB link set pNUMBER master br0
             ip -n HUB link del dNUMBER
@@ -83,12 +83,12 @@ final class Network implements AutoCloseable {
     private final List<String> nodes = new ArrayList<>();
 
     /** The percentage of packets to drop, by receiver address and then by sender address. */
-    private final Map<String, Map<String, Integer>> lost = new TreeMap<>();
+    private final Map<String, Map<String, Integer>> lossPercentages = new TreeMap<>();
 
     private final List<String> withoutUdp = new ArrayList<>();
 
     /** The sender addresses that are blocked from port 8300, by receiver address. */
-    private final Map<String, List<String>> closed = new TreeMap<>();
+    private final Map<String, List<String>> blockedRpcSenders = new TreeMap<>();
 
     private final Map<String, DelayLine> delayed = new TreeMap<>();
 
@@ -101,8 +101,9 @@ final class Network implements AutoCloseable {
         long pid = ProcessHandle.current().pid();
         name =
                 "%s-%d-%s-%d-"
-                        .formatted(NAME, pid, CleanupReaper.began(pid), COUNT.incrementAndGet());
-        CleanupReaper.undo(SWEEP.strip() + "; sweep " + name);
+                        .formatted(
+                                NAME, pid, CleanupReaper.startTime(pid), COUNT.incrementAndGet());
+        CleanupReaper.runOnExit(SWEEP.strip() + "; sweep " + name);
         var script = new StringBuilder(SWEEP_STALE + "set -e\n");
         script.append("ip netns add HUB\nip -n HUB link add br0 type bridge\n");
         script.append("ip -n HUB link set br0 up\n");
@@ -127,7 +128,7 @@ final class Network implements AutoCloseable {
     private String allocateHost() {
         String address = PREFIX + (nodes.size() + 1);
         nodes.add(address);
-        return ADD.replace("NODE", namespace(address))
+        return ADD_HOST.replace("NODE", namespace(address))
                 .replace("NUMBER", number(address))
                 .replace("ADDRESS", address);
     }
@@ -149,7 +150,7 @@ final class Network implements AutoCloseable {
         return address.substring(PREFIX.length());
     }
 
-    Path file(String address) {
+    Path namespaceFile(String address) {
         return Path.of(NAMESPACES, namespace(address));
     }
 
@@ -157,54 +158,54 @@ final class Network implements AutoCloseable {
      * Returns a prefix that runs a command in the network namespace of this address. It creates no
      * extra process and keeps the host's mounts.
      */
-    List<String> entry(String address) {
-        return List.of("nsenter", "--net=" + file(address));
+    List<String> commandPrefix(String address) {
+        return List.of("nsenter", "--net=" + namespaceFile(address));
     }
 
     /**
      * Drops a percentage of the packets from one node to another. Takes effect on {@link #apply}.
      */
     synchronized void lose(String from, String to, int percent) {
-        lost.computeIfAbsent(to, receiver -> new TreeMap<>()).put(from, percent);
+        lossPercentages.computeIfAbsent(to, receiver -> new TreeMap<>()).put(from, percent);
     }
 
     /** Drops all UDP packets to this node. Takes effect on {@link #apply}. */
-    synchronized void blockUdp(String at) {
-        withoutUdp.add(at);
+    synchronized void blockUdp(String address) {
+        withoutUdp.add(address);
     }
 
     /**
      * Drops all packets from one node to port 8300 of another, including those of established
      * connections. Takes effect on {@link #apply}.
      */
-    synchronized void close(String from, String to) {
-        closed.computeIfAbsent(to, receiver -> new ArrayList<>()).add(from);
+    synchronized void blockRpcPort(String from, String to) {
+        blockedRpcSenders.computeIfAbsent(to, receiver -> new ArrayList<>()).add(from);
     }
 
     /** Adds latency to every frame that this node sends or receives. Takes effect immediately. */
-    synchronized void delay(String node, Duration by) {
+    synchronized void delay(String node, Duration latency) {
         String number = number(node);
         try {
             DelayLine line = delayed.get(node);
             if (line == null) {
                 line = DelayLine.open(Path.of(NAMESPACES, hub()), "i" + number, "o" + number);
                 delayed.put(node, line);
-                sh(SLOW.replace("HUB", hub()).replace("NUMBER", number));
+                sh(ADD_DELAY.replace("HUB", hub()).replace("NUMBER", number));
             }
-            line.set(by);
+            line.setDelay(latency);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     synchronized void heal() {
-        lost.clear();
+        lossPercentages.clear();
         withoutUdp.clear();
-        closed.clear();
+        blockedRpcSenders.clear();
         apply();
         try {
             for (String node : delayed.keySet()) {
-                sh(QUICK.replace("HUB", hub()).replace("NUMBER", number(node)));
+                sh(REMOVE_DELAY.replace("HUB", hub()).replace("NUMBER", number(node)));
                 delayed.get(node).close();
             }
         } catch (IOException e) {
@@ -217,7 +218,9 @@ final class Network implements AutoCloseable {
     synchronized void apply() {
         var script = new StringBuilder();
         for (String node : nodes) {
-            script.append("nsenter --net=").append(file(node)).append(" nft -f - <<E || exit\n");
+            script.append("nsenter --net=")
+                    .append(namespaceFile(node))
+                    .append(" nft -f - <<E || exit\n");
             script.append(rules(node)).append("E\n");
         }
         try {
@@ -234,7 +237,8 @@ final class Network implements AutoCloseable {
      */
     private String rules(String node) {
         var rules = new StringBuilder();
-        lost.getOrDefault(node, Map.of())
+        lossPercentages
+                .getOrDefault(node, Map.of())
                 .forEach((from, percent) -> {
                     rules.append("    ip saddr ").append(from);
                     if (percent < 100) {
@@ -242,7 +246,7 @@ final class Network implements AutoCloseable {
                     }
                     rules.append(" drop\n");
                 });
-        for (String from : closed.getOrDefault(node, List.of())) {
+        for (String from : blockedRpcSenders.getOrDefault(node, List.of())) {
             rules.append("    ip saddr ").append(from).append(" tcp dport 8300 drop\n");
         }
         if (withoutUdp.contains(node)) {

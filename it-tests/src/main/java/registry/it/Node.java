@@ -23,8 +23,8 @@ public final class Node {
     private final boolean server;
     private final int dnsPort;
     private final AgentProcess agent;
-    private final List<String> entry;
-    private final @Nullable NamespaceSockets door;
+    private final List<String> commandPrefix;
+    private final @Nullable NamespaceSockets sockets;
     private final @Nullable CrashableDisk disk;
     private final @Nullable FakeWallClock clock;
 
@@ -34,8 +34,8 @@ public final class Node {
             boolean server,
             int dnsPort,
             AgentProcess agent,
-            List<String> entry,
-            @Nullable NamespaceSockets door,
+            List<String> commandPrefix,
+            @Nullable NamespaceSockets sockets,
             @Nullable CrashableDisk disk,
             @Nullable FakeWallClock clock) {
         this.name = name;
@@ -43,8 +43,8 @@ public final class Node {
         this.server = server;
         this.dnsPort = dnsPort;
         this.agent = agent;
-        this.entry = entry;
-        this.door = door;
+        this.commandPrefix = commandPrefix;
+        this.sockets = sockets;
         this.disk = disk;
         this.clock = clock;
     }
@@ -145,8 +145,11 @@ public final class Node {
      */
     public ServerSocketChannel listen(int port) {
         try {
-            InetSocketAddress at = new InetSocketAddress(door == null ? address : "0.0.0.0", port);
-            return door == null ? ServerSocketChannel.open().bind(at) : door.listen(at);
+            InetSocketAddress bindAddress =
+                    new InetSocketAddress(sockets == null ? address : "0.0.0.0", port);
+            return sockets == null
+                    ? ServerSocketChannel.open().bind(bindAddress)
+                    : sockets.listen(bindAddress);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -155,8 +158,9 @@ public final class Node {
     /** Opens a UDP socket that is connected to the agent's DNS port. The caller closes it. */
     public DatagramSocket openDnsSocket() throws IOException {
         DatagramChannel channel =
-                door == null ? DatagramChannel.open() : door.openDatagramChannel();
-        return channel.connect(new InetSocketAddress(door == null ? address : "127.0.0.1", dnsPort))
+                sockets == null ? DatagramChannel.open() : sockets.openDatagramChannel();
+        return channel.connect(
+                        new InetSocketAddress(sockets == null ? address : "127.0.0.1", dnsPort))
                 .socket();
     }
 
@@ -164,8 +168,8 @@ public final class Node {
      * Returns a prefix that runs a command in the node's network namespace. It is empty if the node
      * runs on a loopback address.
      */
-    public List<String> entry() {
-        return entry;
+    public List<String> commandPrefix() {
+        return commandPrefix;
     }
 
     /** Fills the node's disk. Requires {@link Cluster.Builder#disks}. */
@@ -191,7 +195,7 @@ public final class Node {
 
     /**
      * Blocks every write to the node's disk until {@link #resumeDisk} is called, the cluster is
-     * closed, or this JVM exits. Needs {@link Cluster.Plan#disks}.
+     * closed, or this JVM exits. Needs {@link Cluster.Builder#disks}.
      *
      * <p>A process that is blocked in a write cannot exit, so resume the disk before {@link #kill}.
      */
@@ -242,7 +246,7 @@ public final class Node {
     }
 
     private Path filler() {
-        return disk().folder().resolve("filler");
+        return disk().directory().resolve("filler");
     }
 
     CrashableDisk disk() {
@@ -261,12 +265,12 @@ public final class Node {
      * Sets the offset of this node's wall clock from the real time, which may be negative. Takes
      * effect immediately. Requires {@link Cluster.Builder#clocks}.
      */
-    public void setClock(Duration ahead) {
+    public void setClock(Duration offset) {
         if (clock == null) {
             throw new IllegalStateException(
                     "node has no dedicated clock: build the cluster with clocks()");
         }
-        clock.set(ahead);
+        clock.setOffset(offset);
     }
 
     void close() {
@@ -276,8 +280,8 @@ public final class Node {
                 agent.kill();
             }
             agent.close();
-            if (door != null) {
-                door.close();
+            if (sockets != null) {
+                sockets.close();
             }
             if (disk != null) {
                 disk.close();

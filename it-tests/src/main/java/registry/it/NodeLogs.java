@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
  * {@code @ExtendWith(NodeLogs.class)}.
  */
 public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptionHandler {
-    private static final int KEPT = 5;
+    private static final int MAX_CLOSED_CLUSTERS = 5;
 
     private static final Set<Cluster> OPEN = new LinkedHashSet<>();
     private static final Deque<String> CLOSED = new ArrayDeque<>();
@@ -47,7 +47,7 @@ public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptio
         synchronized (OPEN) {
             if (OPEN.remove(cluster)) {
                 CLOSED.add(cluster.logTails());
-                if (CLOSED.size() > KEPT) {
+                if (CLOSED.size() > MAX_CLOSED_CLUSTERS) {
                     CLOSED.remove();
                 }
             }

@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 public final class Ports {
-    private static final int FIRST = 20_000;
-    private static final int LAST = 31_999;
-    private static final int BLOCK = 100;
+    private static final int FIRST_PORT = 20_000;
+    private static final int LAST_PORT = 31_999;
+    private static final int BLOCK_SIZE = 100;
 
     private static final List<Block> BLOCKS = new ArrayList<>();
 
@@ -27,7 +27,7 @@ public final class Ports {
 
     /** Returns {@code count} free ports. */
     public static int[] free(int count) {
-        return freeBetween(FIRST, LAST, count);
+        return freeBetween(FIRST_PORT, LAST_PORT, count);
     }
 
     /**
@@ -45,9 +45,9 @@ public final class Ports {
 
     private static int next(int first, int last) {
         for (Block block : BLOCKS) {
-            while (block.isWithin(first, last) && block.used < BLOCK) {
+            while (block.isWithin(first, last) && block.used < BLOCK_SIZE) {
                 int port = block.first() + block.used++;
-                if (bound(port) instanceof ServerSocket free) {
+                if (tryBind(port) instanceof ServerSocket free) {
                     close(free);
                     return port;
                 }
@@ -58,8 +58,8 @@ public final class Ports {
     }
 
     private static Block claim(int first, int last) {
-        for (int start = first; start + BLOCK - 1 <= last; start += BLOCK) {
-            if (bound(start) instanceof ServerSocket guard) {
+        for (int start = first; start + BLOCK_SIZE - 1 <= last; start += BLOCK_SIZE) {
+            if (tryBind(start) instanceof ServerSocket guard) {
                 return new Block(guard);
             }
         }
@@ -67,7 +67,7 @@ public final class Ports {
     }
 
     /** Returns a listener on {@code port}, or null if the port is in use. */
-    private static @Nullable ServerSocket bound(int port) {
+    private static @Nullable ServerSocket tryBind(int port) {
         try {
             return new ServerSocket(port, 1, InetAddress.getLoopbackAddress());
         } catch (IOException taken) {
@@ -96,7 +96,7 @@ public final class Ports {
         }
 
         boolean isWithin(int first, int last) {
-            return first() >= first && first() + BLOCK - 1 <= last;
+            return first() >= first && first() + BLOCK_SIZE - 1 <= last;
         }
     }
 }

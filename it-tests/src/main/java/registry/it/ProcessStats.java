@@ -46,7 +46,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
     }
 
     /** Returns the TCP ports on which the process listens. */
-    public static Set<Integer> listening(long pid) {
+    public static Set<Integer> listeningPorts(long pid) {
         Path proc = Path.of("/proc", Long.toString(pid));
         try (Stream<Path> files = Files.list(proc.resolve("fd"))) {
             var sockets = new HashSet<String>();
@@ -73,7 +73,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
     }
 
     /** Returns the thread names of the process, which the kernel truncates to 15 characters. */
-    static List<String> threads(long pid) throws IOException {
+    static List<String> threadNames(long pid) throws IOException {
         var names = new ArrayList<String>();
         try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(pid), "task"))) {
             for (Path thread : threads.toList()) {

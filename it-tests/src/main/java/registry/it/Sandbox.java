@@ -39,13 +39,13 @@ public final class Sandbox implements AutoCloseable {
                     .replace("ADDRESS", ADDRESS);
 
     private final Process holder;
-    private final Path folder;
-    private final List<String> entry;
+    private final Path directory;
+    private final List<String> commandPrefix;
 
-    private Sandbox(Process holder, Path folder, List<String> entry) {
+    private Sandbox(Process holder, Path directory, List<String> commandPrefix) {
         this.holder = holder;
-        this.folder = folder;
-        this.entry = entry;
+        this.directory = directory;
+        this.commandPrefix = commandPrefix;
     }
 
     /**
@@ -65,42 +65,42 @@ public final class Sandbox implements AutoCloseable {
         boolean root = "root".equals(System.getProperty("user.name"));
         List<String> unshare =
                 root ? List.of("unshare", "-n", "-m") : List.of("unshare", "-r", "-n", "-m");
-        Path folder = Files.createTempDirectory("registry-sandbox");
-        Path said = Files.createTempFile("registry-sandbox", ".log");
+        Path directory = Files.createTempDirectory("registry-sandbox");
+        Path outputFile = Files.createTempFile("registry-sandbox", ".log");
         var command = new ArrayList<>(unshare);
-        command.addAll(List.of("sh", "-c", SETUP, "sandbox", folder.toString()));
+        command.addAll(List.of("sh", "-c", SETUP, "sandbox", directory.toString()));
         Process holder =
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
-                        .redirectOutput(said.toFile())
+                        .redirectOutput(outputFile.toFile())
                         .start();
         Awaitility.await()
                 .atMost(10, TimeUnit.SECONDS)
                 .pollDelay(0, TimeUnit.MILLISECONDS)
                 .pollInterval(20, TimeUnit.MILLISECONDS)
-                .until(() -> !holder.isAlive() || Files.readString(said).contains("ready"));
-        String text = Files.readString(said);
-        Files.delete(said);
+                .until(() -> !holder.isAlive() || Files.readString(outputFile).contains("ready"));
+        String text = Files.readString(outputFile);
+        Files.delete(outputFile);
         if (!holder.isAlive()) {
-            Files.deleteIfExists(folder);
+            Files.deleteIfExists(directory);
             throw new IOException("failed to create sandbox: " + text.strip());
         }
-        var entry =
+        var commandPrefix =
                 new ArrayList<>(List.of("nsenter", "-t", Long.toString(holder.pid()), "-n", "-m"));
         if (!root) {
-            entry.addAll(List.of("-U", "--preserve-credentials"));
+            commandPrefix.addAll(List.of("-U", "--preserve-credentials"));
         }
-        return new Sandbox(holder, folder, List.copyOf(entry));
+        return new Sandbox(holder, directory, List.copyOf(commandPrefix));
     }
 
     /** Returns a prefix that runs a command in the sandbox without creating an extra process. */
-    public List<String> entry() {
-        return entry;
+    public List<String> commandPrefix() {
+        return commandPrefix;
     }
 
     /** Runs a shell command in the sandbox and waits for it to exit. */
     public Launcher.Result sh(String line) {
-        var command = new ArrayList<>(entry);
+        var command = new ArrayList<>(commandPrefix);
         command.addAll(List.of("sh", "-c", line));
         return Launcher.run(command, Map.of(), "");
     }
@@ -110,13 +110,13 @@ public final class Sandbox implements AutoCloseable {
      * standard error go to {@code output}.
      */
     public Process start(String line, Path output) throws IOException {
-        var command = new ArrayList<>(entry);
+        var command = new ArrayList<>(commandPrefix);
         command.addAll(List.of("sh", "-c", "exec " + line));
         var builder =
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         return builder.start();
     }
 
@@ -124,9 +124,9 @@ public final class Sandbox implements AutoCloseable {
     public void close() {
         try {
             holder.destroyForcibly().waitFor();
-            Files.deleteIfExists(folder);
+            Files.deleteIfExists(directory);
         } catch (IOException | InterruptedException e) {
-            throw new IllegalStateException("failed to close the sandbox in " + folder, e);
+            throw new IllegalStateException("failed to close the sandbox in " + directory, e);
         }
     }
 }

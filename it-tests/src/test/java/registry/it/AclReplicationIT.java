@@ -21,9 +21,9 @@ import registry.common.client.RegistryClient.Response;
 final class AclReplicationIT {
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
     private static final String APP = "bbbbbbbb-1111-2222-3333-444444444444";
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private static AgentProcess prepare(
             String datacenter, int[] ports, int[] others, Path dataDir, String token) {
@@ -43,25 +43,26 @@ final class AclReplicationIT {
             AgentProcess agent, String secret, String method, String path, String body)
             throws IOException, InterruptedException {
         try (var client = new RegistryClient(agent.client().agent(), secret)) {
-            return client.send(method, path, body.getBytes(UTF_8), PATIENCE);
+            return client.send(method, path, body.getBytes(UTF_8), TIMEOUT);
         }
     }
 
     @Test
-    void copiesDecideWhateverHappensToThePrimary() throws Exception {
+    void enforcesReplicatedTokensWhenPrimaryFailsOrLosesItsData() throws Exception {
         int[] first = Ports.free(5);
         int[] second = Ports.free(5);
-        Path dataDir = Files.createDirectory(folder.resolve("first"));
+        Path dataDir = Files.createDirectory(directory.resolve("first"));
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
-                var here = prepare("dc2", second, first, folder.resolve("second"), "replication")) {
+                var secondary =
+                        prepare("dc2", second, first, directory.resolve("second"), "replication")) {
             // Skew the clocks of the two datacenters by more than the token's TTL.
             FakeWallClock.open()
                     .ifPresent(clock -> {
-                        clock.set(Duration.ofHours(5));
-                        clock.environment().forEach(here::environment);
+                        clock.setOffset(Duration.ofHours(5));
+                        clock.environment().forEach(secondary::environment);
                     });
             primary.restart();
-            here.spawn();
+            secondary.spawn();
             String policy =
                     """
                     {"Name": "app", "Rules": "key_prefix \\"\\" { policy = \\"write\\" }"}\
@@ -74,41 +75,42 @@ final class AclReplicationIT {
                     """
                             .formatted(APP);
             assertThat(send(primary, ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> send(here, APP, "PUT", "/v1/kv/a", "x").status() == 200);
-            assertThat(cli(here, "acl", "replication"))
+                    .until(() -> send(secondary, APP, "PUT", "/v1/kv/a", "x").status() == 200);
+            assertThat(cli(secondary, "acl", "replication"))
                     .containsPattern("Copied from dc1, complete \\d\\d? s ago");
-            Response written = send(here, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
+            Response written =
+                    send(secondary, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);
             assertThat(send(primary, ROOT, "GET", "/v1/acl/policy/name/new", "").status())
                     .isEqualTo(200);
 
-            assertThat(here.log())
+            assertThat(secondary.log())
                     .contains("primary_datacenter is set without verify_server_hostname");
 
             primary.kill();
-            await().atMost(PATIENCE).until(() -> status(here).contains("LastErrorMessage"));
+            await().atMost(TIMEOUT).until(() -> status(secondary).contains("LastErrorMessage"));
             // Consul would now allow the first request with any secret ID to do anything.
-            assertThat(send(here, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
-            assertThat(send(here, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
+            assertThat(send(secondary, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
+            assertThat(send(secondary, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
             String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";
-            assertThat(send(here, "made up", "PUT", "/v1/catalog/register", service).status())
+            assertThat(send(secondary, "made up", "PUT", "/v1/catalog/register", service).status())
                     .isEqualTo(403);
-            assertThat(send(here, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
-            Response refused = send(here, ROOT, "PUT", "/v1/acl/policy", policy);
-            assertThat(refused.status()).isEqualTo(500);
-            assertThat(refused.text())
+            assertThat(send(secondary, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
+            Response rejected = send(secondary, ROOT, "PUT", "/v1/acl/policy", policy);
+            assertThat(rejected.status()).isEqualTo(500);
+            assertThat(rejected.text())
                     .contains("failed to forward ACL write to primary datacenter dc1");
 
             // The primary restarts without its data.
-            Files.move(dataDir, folder.resolve("lost"));
+            Files.move(dataDir, directory.resolve("lost"));
             primary.restart();
-            await().atMost(PATIENCE).until(() -> status(here).contains("founded anew"));
-            assertThat(send(here, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
-            cli(here, "acl", "replication", "-accept");
-            await().atMost(PATIENCE)
-                    .until(() -> send(here, APP, "GET", "/v1/kv/a", "").status() == 403);
+            await().atMost(TIMEOUT).until(() -> status(secondary).contains("founded anew"));
+            assertThat(send(secondary, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
+            cli(secondary, "acl", "replication", "-accept");
+            await().atMost(TIMEOUT)
+                    .until(() -> send(secondary, APP, "GET", "/v1/kv/a", "").status() == 403);
         }
     }
 
@@ -116,9 +118,9 @@ final class AclReplicationIT {
         return send(agent, "", "GET", "/v1/acl/replication", "").text();
     }
 
-    private static String cli(AgentProcess agent, String... words) {
-        String[] all = List.of(words).toArray(new String[words.length + 1]);
-        all[words.length] = "-token=" + ROOT;
+    private static String cli(AgentProcess agent, String... args) {
+        String[] all = List.of(args).toArray(new String[args.length + 1]);
+        all[args.length] = "-token=" + ROOT;
         Launcher.Result result = agent.cli(all);
         assertThat(result.exit()).as(result.err()).isZero();
         return result.out();

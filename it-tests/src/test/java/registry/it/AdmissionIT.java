@@ -96,7 +96,7 @@ final class AdmissionIT {
 
     @ParameterizedTest
     @MethodSource("recipes")
-    void peersGetTheAccessThatTheLogReports(Recipe recipe) throws Exception {
+    void grantsPeersTheAccessReportedInStartupLog(Recipe recipe) throws Exception {
         int[] ports = Ports.free(5);
         try (AgentProcess server =
                         configure(recipe.server, certificates.agent(), certificates.agentKey())
@@ -134,8 +134,8 @@ final class AdmissionIT {
         }
     }
 
-    private static AgentProcess.Setup configure(String settings, Path certificate, Path key) {
-        AgentProcess.Setup setup = AgentProcess.agent().with("encrypt", KEY);
+    private static AgentProcess.Builder configure(String settings, Path certificate, Path key) {
+        AgentProcess.Builder setup = AgentProcess.agent().with("encrypt", KEY);
         for (String setting : settings.split(" ")) {
             switch (setting) {
                 case "" -> {}

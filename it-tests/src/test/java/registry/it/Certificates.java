@@ -10,24 +10,24 @@ import java.util.Map;
  */
 public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cliKey) {
     /** Creates the CA and both certificates in {@code directory}. */
-    public static Certificates in(Path folder) {
-        create(folder, "ca create");
-        create(folder, "cert create -server");
-        create(folder, "cert create -cli");
+    public static Certificates in(Path directory) {
+        create(directory, "ca create");
+        create(directory, "cert create -server");
+        create(directory, "cert create -cli");
         return new Certificates(
-                folder.resolve("consul-agent-ca.pem"),
-                folder.resolve("dc1-server-consul-0.pem"),
-                folder.resolve("dc1-server-consul-0-key.pem"),
-                folder.resolve("dc1-cli-consul-0.pem"),
-                folder.resolve("dc1-cli-consul-0-key.pem"));
+                directory.resolve("consul-agent-ca.pem"),
+                directory.resolve("dc1-server-consul-0.pem"),
+                directory.resolve("dc1-server-consul-0-key.pem"),
+                directory.resolve("dc1-cli-consul-0.pem"),
+                directory.resolve("dc1-cli-consul-0-key.pem"));
     }
 
     /** Runs {@code registry tls ARGS} in the directory. */
-    static void create(Path folder, String words) {
-        String command = "cd '%s' && '%s' tls %s".formatted(folder, Launcher.registry(), words);
-        Launcher.Result made = Launcher.run(List.of("sh", "-c", command), Map.of(), "");
-        if (made.exit() != 0) {
-            throw new IllegalStateException(made.all());
+    static void create(Path directory, String args) {
+        String command = "cd '%s' && '%s' tls %s".formatted(directory, Launcher.registry(), args);
+        Launcher.Result result = Launcher.run(List.of("sh", "-c", command), Map.of(), "");
+        if (result.exit() != 0) {
+            throw new IllegalStateException(result.all());
         }
     }
 
@@ -35,7 +35,7 @@ public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cl
      * Configures the agent to use the server certificate and to require a client certificate for
      * HTTPS.
      */
-    AgentProcess.Setup addTo(AgentProcess.Setup setup) {
+    AgentProcess.Builder addTo(AgentProcess.Builder setup) {
         return setup.with("ca_file", ca.toString())
                 .with("cert_file", agent.toString())
                 .with("key_file", agentKey.toString())

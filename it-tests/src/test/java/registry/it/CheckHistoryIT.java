@@ -8,10 +8,10 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that an agent persists the status history of its checks. */
 final class CheckHistoryIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @Test
-    void survivesACrash() throws Exception {
+    void keepsCheckHistoryAfterCrash() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
             put(
                     agent,
@@ -22,9 +22,9 @@ final class CheckHistoryIT {
             put(agent, "/v1/agent/check/warn/door?note=creaks", "");
             agent.kill();
             agent.restart();
-            var answer = agent.client().get("/v1/health/history?check=door", PATIENCE);
-            assertThat(answer.status()).isEqualTo(200);
-            assertThat(answer.text())
+            var response = agent.client().get("/v1/health/history?check=door", TIMEOUT);
+            assertThat(response.status()).isEqualTo(200);
+            assertThat(response.text())
                     .contains(
                             "closed again",
                             "stands open",
@@ -32,14 +32,14 @@ final class CheckHistoryIT {
                             "passing",
                             "critical",
                             "warning");
-            Launcher.Result shown = agent.cli("checks", "history", "door");
-            assertThat(shown.exit()).as(shown.all()).isZero();
-            assertThat(shown.out()).contains("closed again", "stands open", "creaks");
+            Launcher.Result result = agent.cli("checks", "history", "door");
+            assertThat(result.exit()).as(result.all()).isZero();
+            assertThat(result.out()).contains("closed again", "stands open", "creaks");
         }
     }
 
     private static void put(AgentProcess agent, String path, String body) throws Exception {
-        var answer = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), PATIENCE);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+        var response = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 }

@@ -29,23 +29,23 @@ import registry.common.client.RegistryClient;
  * resets the cluster's state, and cleans up on exit.
  */
 final class ClusterCommandIT {
-    private static final Duration SOON = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     /**
      * A running {@code registry test-cluster} process and the description that it printed at
      * startup.
      */
-    private record Cluster(Process process, JsonNode told) implements AutoCloseable {
+    private record Cluster(Process process, JsonNode description) implements AutoCloseable {
         static Cluster start(List<String> command) throws IOException {
             var builder = new ProcessBuilder(command).redirectError(Redirect.INHERIT);
-            Launcher.forgetConsulVariables(builder);
+            Launcher.removeConsulVariables(builder);
             builder.environment()
                     .put("REGISTRY_JAVA_OPTS", System.getProperty("registry.javaOptions", ""));
             Process process = builder.start();
-            return new Cluster(process, answer(process));
+            return new Cluster(process, readResponse(process));
         }
 
         static Cluster of(String... options) throws IOException {
@@ -54,42 +54,43 @@ final class ClusterCommandIT {
             return start(command);
         }
 
-        private static JsonNode answer(Process process) throws IOException {
+        private static JsonNode readResponse(Process process) throws IOException {
             return JSON.readTree(process.inputReader().readLine());
         }
 
-        JsonNode tell(String command) throws IOException {
+        JsonNode send(String command) throws IOException {
             process.getOutputStream().write((command + "\n").getBytes(UTF_8));
             process.getOutputStream().flush();
-            return answer(process);
+            return readResponse(process);
         }
 
         RegistryClient client(String agent) {
             return new RegistryClient(
-                    URI.create(told.at("/agents/" + agent + "/http").asText()),
-                    told.path("token").asText());
+                    URI.create(description.at("/agents/" + agent + "/http").asText()),
+                    description.path("token").asText());
         }
 
         long pid(String agent) {
-            return told.at("/agents/" + agent + "/pid").asLong();
+            return description.at("/agents/" + agent + "/pid").asLong();
         }
 
         /** Returns the cluster's data directory, which is read from an agent's environment. */
-        Path folder() throws IOException {
+        Path directory() throws IOException {
             String environment = Files.readString(Path.of("/proc/" + pid("s1") + "/environ"));
-            Matcher folder = Pattern.compile("REGISTRY_TEST_CLUSTER=([^\0]+)").matcher(environment);
-            assertThat(folder.find()).isTrue();
-            return Path.of(folder.group(1));
+            Matcher directory =
+                    Pattern.compile("REGISTRY_TEST_CLUSTER=([^\0]+)").matcher(environment);
+            assertThat(directory.find()).isTrue();
+            return Path.of(directory.group(1));
         }
 
         /**
          * Waits until the agents have exited, the directory is deleted and the HTTP ports are free.
          */
-        void awaitEnd(Path folder) {
-            await().atMost(SOON)
+        void awaitCleanup(Path directory) {
+            await().atMost(TIMEOUT)
                     .untilAsserted(() -> {
-                        assertThat(folder).doesNotExist();
-                        for (JsonNode agent : told.path("agents")) {
+                        assertThat(directory).doesNotExist();
+                        for (JsonNode agent : description.path("agents")) {
                             assertThat(ProcessHandle.of(agent.path("pid").asLong())).isEmpty();
                             int port = URI.create(agent.path("http").asText()).getPort();
                             new ServerSocket(port, 1, InetAddress.getLoopbackAddress()).close();
@@ -108,20 +109,20 @@ final class ClusterCommandIT {
     }
 
     private static String put(RegistryClient client, String path, String body) throws Exception {
-        var answer = client.put("/v1/" + path, body.getBytes(UTF_8), SOON);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
-        return answer.text();
+        var response = client.put("/v1/" + path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        return response.text();
     }
 
     @Test
-    void resetLeavesAClusterAsItWasAtFirst() throws Exception {
+    void resetRestoresInitialState() throws Exception {
         try (Cluster cluster = Cluster.of()) {
             RegistryClient client = cluster.client("c1");
-            assertThat(client.get("/v1/agent/members", SOON).text())
+            assertThat(client.get("/v1/agent/members", TIMEOUT).text())
                     .contains("\"s1\"", "\"s2\"", "\"s3\"", "\"c1\"");
             String nodes = nodes(client);
             assertThat(nodes).contains("\"s1\"", "\"s2\"", "\"s3\"", "\"c1\"");
-            long index = client.get("/v1/kv/?keys", SOON).index().orElseThrow();
+            long index = client.get("/v1/kv/?keys", TIMEOUT).index().orElseThrow();
 
             put(
                     client,
@@ -141,31 +142,32 @@ final class ClusterCommandIT {
                     "POST",
                     "/v1/query",
                     "{\"Name\": \"q\", \"Service\": {\"Service\": \"db\"}}".getBytes(UTF_8),
-                    SOON);
+                    TIMEOUT);
             assertThat(lock(client)).isEqualTo("true");
             signal("STOP", cluster.pid("s1"));
             signal("KILL", cluster.pid("s2"));
 
-            JsonNode told = cluster.tell("reset");
+            JsonNode description = cluster.send("reset");
 
-            assertThat(told.at("/agents/s2/pid").asLong()).isNotEqualTo(cluster.pid("s2"));
-            assertThat(told.at("/agents/s2/http")).isEqualTo(cluster.told.at("/agents/s2/http"));
+            assertThat(description.at("/agents/s2/pid").asLong()).isNotEqualTo(cluster.pid("s2"));
+            assertThat(description.at("/agents/s2/http"))
+                    .isEqualTo(cluster.description.at("/agents/s2/http"));
             assertThat(nodes(client)).isEqualTo(nodes);
-            assertThat(client.get("/v1/agent/checks", SOON).text()).isEqualTo("{}");
-            assertThat(client.get("/v1/query", SOON).text()).isEqualTo("[]");
-            assertThat(client.get("/v1/session/list", SOON).text()).isEqualTo("[]");
-            var keys = client.get("/v1/kv/?keys", SOON);
+            assertThat(client.get("/v1/agent/checks", TIMEOUT).text()).isEqualTo("{}");
+            assertThat(client.get("/v1/query", TIMEOUT).text()).isEqualTo("[]");
+            assertThat(client.get("/v1/session/list", TIMEOUT).text()).isEqualTo("[]");
+            var keys = client.get("/v1/kv/?keys", TIMEOUT);
             assertThat(keys.text()).isEqualTo("[]");
             assertThat(keys.index().orElseThrow()).isGreaterThan(index);
             assertThat(lock(client)).as("no lock-delay").isEqualTo("true");
 
-            assertThat(cluster.tell("start c1").path("error").asText()).contains("still runs");
-            assertThat(cluster.tell("stop c1").path("error").asText()).contains("expected reset");
+            assertThat(cluster.send("start c1").path("error").asText()).contains("still runs");
+            assertThat(cluster.send("stop c1").path("error").asText()).contains("expected reset");
             signal("KILL", cluster.pid("c1"));
-            assertThat(cluster.tell("start c1").has("error")).isFalse();
-            assertThat(client.get("/v1/kv/lock", SOON).status()).isEqualTo(200);
+            assertThat(cluster.send("start c1").has("error")).isFalse();
+            assertThat(client.get("/v1/kv/lock", TIMEOUT).status()).isEqualTo(200);
 
-            Path data = cluster.folder();
+            Path data = cluster.directory();
             assertThat(Files.readString(data.resolve("s1.log")))
                     .as("log line that Testcontainers waits for")
                     .contains("agent: Consul agent running!");
@@ -183,7 +185,7 @@ final class ClusterCommandIT {
     /** Returns the node names and the service and check IDs in the catalog. */
     private static String nodes(RegistryClient client) throws Exception {
         var names = new ArrayList<String>();
-        for (JsonNode node : JSON.readTree(client.get("/v1/internal/ui/nodes", SOON).body())) {
+        for (JsonNode node : JSON.readTree(client.get("/v1/internal/ui/nodes", TIMEOUT).body())) {
             names.add(node.path("Node") + "" + node.findValues("ID") + node.findValues("CheckID"));
         }
         return String.join(" ", names);
@@ -194,48 +196,51 @@ final class ClusterCommandIT {
      * open, and the command itself is killed.
      */
     @Test
-    void nothingIsLeftAfterKillNine() throws Exception {
-        String one = Launcher.registry() + " test-cluster -servers=1 -clients=0";
-        Cluster orphan = Cluster.start(List.of("sh", "-c", "sleep 60 | " + one + "; true"));
+    void cleansUpAfterSigkill() throws Exception {
+        String command = Launcher.registry() + " test-cluster -servers=1 -clients=0";
+        Cluster orphan = Cluster.start(List.of("sh", "-c", "sleep 60 | " + command + "; true"));
         try (Cluster killed = Cluster.of("-servers=1", "-clients=0")) {
-            Path first = orphan.folder();
-            Path second = killed.folder();
+            Path first = orphan.directory();
+            Path second = killed.directory();
             List<ProcessHandle> children = orphan.process.children().toList();
             signal("STOP", orphan.pid("s1"));
             signal("STOP", killed.pid("s1"));
             orphan.process.destroyForcibly();
             killed.process.destroyForcibly();
-            orphan.awaitEnd(first);
-            killed.awaitEnd(second);
+            orphan.awaitCleanup(first);
+            killed.awaitCleanup(second);
             children.forEach(ProcessHandle::destroy);
         }
     }
 
     @Test
-    void withAccessControlTheTestGetsAToken() throws Exception {
-        Path config = folder.resolve("acl.hcl");
+    void providesTokenWhenAclsAreEnabled() throws Exception {
+        Path config = directory.resolve("acl.hcl");
         Files.writeString(config, "acl { enabled = true default_policy = \"deny\" }");
         try (Cluster cluster = Cluster.of("-servers=1", "-config=" + config)) {
             RegistryClient client = cluster.client("c1");
             put(client, "kv/a", "");
             put(client, "agent/service/register", "{\"Name\": \"web\"}");
-            assertThat(cluster.tell("reset").has("error")).isFalse();
-            assertThat(client.get("/v1/kv/a", SOON).status()).isEqualTo(404);
+            assertThat(cluster.send("reset").has("error")).isFalse();
+            assertThat(client.get("/v1/kv/a", TIMEOUT).status()).isEqualTo(404);
             var anonymous = new RegistryClient(client.agent(), null);
-            assertThat(anonymous.put("/v1/kv/a", new byte[0], SOON).status()).isEqualTo(403);
+            assertThat(anonymous.put("/v1/kv/a", new byte[0], TIMEOUT).status()).isEqualTo(403);
         }
     }
 
     @Test
-    void theExampleInPythonWorks() throws Exception {
+    void documentedPythonExamplePasses() throws Exception {
         Matcher example =
                 Pattern.compile("(?ms)^```python\n(.*?)^```$")
                         .matcher(Files.readString(Path.of("../docs/guides/testing.md")));
         assertThat(example.find()).isTrue();
-        Files.writeString(folder.resolve("test_orders.py"), example.group(1));
+        Files.writeString(directory.resolve("test_orders.py"), example.group(1));
         Launcher.Result result =
                 Launcher.run(
-                        List.of("sh", "-c", "cd " + folder + " && python3 -m unittest test_orders"),
+                        List.of(
+                                "sh",
+                                "-c",
+                                "cd " + directory + " && python3 -m unittest test_orders"),
                         Map.of("PATH", Launcher.home() + "/bin:" + System.getenv("PATH")),
                         "");
         assertThat(result.exit()).as(result.all()).isZero();

@@ -21,7 +21,7 @@ import java.util.Map;
 final class Commands {
     private Commands() {}
 
-    public static void main(String[] none) throws Exception {
+    public static void main(String[] args) throws Exception {
         Constructor<?> terminal =
                 Class.forName("registry.cli.Terminal").getDeclaredConstructors()[0];
         Constructor<?> program = Class.forName("registry.cli.Main").getDeclaredConstructors()[0];

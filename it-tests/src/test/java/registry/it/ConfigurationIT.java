@@ -20,12 +20,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests configuration files that were written for Consul. */
 final class ConfigurationIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void editorsFindTheSchema() {
+    void distributionContainsJsonSchema() {
         assertThat(Launcher.home().resolve("etc/registry.schema.json"))
                 .content()
                 .contains("\"raft_multiplier\"");
@@ -37,9 +37,9 @@ final class ConfigurationIT {
      * that Puppet uses.
      */
     @Test
-    void theConfigurationOfConsulsClientLibraryStartsAnAgent() throws Exception {
+    void startsWithTestConfigurationOfConsulClientLibrary() throws Exception {
         int[] ports = Ports.free(6);
-        Path second = Files.createFile(folder.resolve("second.json"));
+        Path second = Files.createFile(directory.resolve("second.json"));
         var setup =
                 AgentProcess.agent()
                         .ports(ports[0], ports[1], ports[2], ports[3], ports[4])
@@ -83,7 +83,7 @@ final class ConfigurationIT {
                     .containsOnlyOnce("HTTPS has no certificate")
                     .containsOnlyOnce("connect has no effect");
 
-            Path next = Files.createFile(folder.resolve("next"));
+            Path next = Files.createFile(directory.resolve("next"));
             Files.setPosixFilePermissions(next, PosixFilePermissions.fromString("rw-rw-r--"));
             Files.writeString(
                     next,
@@ -92,7 +92,7 @@ final class ConfigurationIT {
                                  "checks": [{"args": ["true"], "interval": "1s"}]}}
                     """);
             Files.move(next, second, StandardCopyOption.REPLACE_EXISTING);
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(get(agent, "/v1/health/service/web?passing"))
                                     .contains("\"user.name\":\"ops\""));
@@ -100,7 +100,7 @@ final class ConfigurationIT {
     }
 
     @Test
-    void anAgentCanDoWithoutIpv4() throws Exception {
+    void runsWithIpv6Only() throws Exception {
         assumeTrue(hasIpv6(), "this host has no IPv6");
         int[] ports = Ports.free(5);
         var setup =
@@ -124,7 +124,7 @@ final class ConfigurationIT {
                                                         "1s"))));
         try (AgentProcess agent = setup.start()) {
             assertThat(get(agent, "/v1/status/leader")).contains("\"[::1]:" + ports[3] + "\"");
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(get(agent, "/v1/health/service/web?passing"))
                                     .contains("\"Address\":\"::1\""));
@@ -140,11 +140,11 @@ final class ConfigurationIT {
     }
 
     private static String get(AgentProcess agent, String path) throws Exception {
-        return agent.client().get(path, PATIENCE).text();
+        return agent.client().get(path, TIMEOUT).text();
     }
 
     @Test
-    void httpsWithoutCertificateFailsValidationButDoesNotPreventTheStart() {
+    void httpsWithoutCertificateFailsValidationButAgentStarts() {
         int[] ports = Ports.free(4);
         var setup =
                 AgentProcess.agent()
@@ -165,7 +165,7 @@ final class ConfigurationIT {
                                         ports[3]));
         try (AgentProcess agent = setup.prepare()) {
             Launcher.Result validation =
-                    agent.cli("validate", agent.folder().resolve("agent.json").toString());
+                    agent.cli("validate", agent.directory().resolve("agent.json").toString());
             assertThat(validation.exit()).isEqualTo(1);
             assertThat(validation.err())
                     .contains("HTTPS has no certificate", "set cert_file and key_file");

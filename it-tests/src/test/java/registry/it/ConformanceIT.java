@@ -66,13 +66,13 @@ final class ConformanceIT {
                     "dc2-c1", "127.0.42.101",
                     "dc3-s1", "127.0.43.1");
 
-    private static final Duration PATIENCE = Duration.ofMinutes(10);
+    private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
 
     /**
      * The response fields that Consul 1.9.8 does not have: {@code Since}, and fields from later
      * Consul versions.
      */
-    private static final Pattern ADDED =
+    private static final Pattern ADDED_FIELDS =
             Pattern.compile("\\.(Since|consul-version|SecretID): unexpected \\(");
 
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -115,43 +115,43 @@ final class ConformanceIT {
     }
 
     @TestFactory
-    Stream<DynamicContainer> answersAsConsulDoes(@TempDir Path folder) throws Exception {
-        return answersAsConsulDoes(folder, Via.HTTP);
+    Stream<DynamicContainer> matchesConsulOverHttp(@TempDir Path directory) throws Exception {
+        return conformanceTests(directory, Via.HTTP);
     }
 
     @TestFactory
-    Stream<DynamicContainer> answersTheSameThroughAClientAgent(@TempDir Path folder)
+    Stream<DynamicContainer> matchesConsulThroughClientAgent(@TempDir Path directory)
             throws Exception {
-        return answersAsConsulDoes(folder, Via.CLIENT);
+        return conformanceTests(directory, Via.CLIENT);
     }
 
     @Tag("soak")
     @TestFactory
-    Stream<DynamicContainer> answersTheSameOverTls(@TempDir Path folder) throws Exception {
-        return answersAsConsulDoes(folder, Via.HTTPS);
+    Stream<DynamicContainer> matchesConsulOverTls(@TempDir Path directory) throws Exception {
+        return conformanceTests(directory, Via.HTTPS);
     }
 
     @Tag("soak")
     @TestFactory
-    Stream<DynamicContainer> answersTheSameOverAUnixSocket(@TempDir Path folder) throws Exception {
-        return answersAsConsulDoes(folder, Via.UNIX);
+    Stream<DynamicContainer> matchesConsulOverUnixSocket(@TempDir Path directory) throws Exception {
+        return conformanceTests(directory, Via.UNIX);
     }
 
     @Tag("soak")
     @TestFactory
-    Stream<DynamicContainer> answersTheSameAcrossDatacenters(@TempDir Path folder)
+    Stream<DynamicContainer> matchesConsulAcrossDatacenters(@TempDir Path directory)
             throws Exception {
-        return answersAsConsulDoes(folder, Via.WAN);
+        return conformanceTests(directory, Via.WAN);
     }
 
-    private static Stream<DynamicContainer> answersAsConsulDoes(Path folder, Via via)
+    private static Stream<DynamicContainer> conformanceTests(Path directory, Via via)
             throws Exception {
         Map<String, AllowedDifference> allowed =
                 new TreeMap<>(AllowedDifference.read(DATA.resolve("allow.txt")));
         allowed.keySet().removeIf(call -> !via.groups().contains(call.split("#")[0]));
-        Path answers = Files.createDirectory(folder.resolve("answers"));
-        replay(answers, via);
-        List<Call> calls = compare(answers, via);
+        Path responses = Files.createDirectory(directory.resolve("answers"));
+        replay(responses, via);
+        List<Call> calls = compare(responses, via);
         assertThat(calls).as("replayed calls").hasSizeGreaterThan(20);
         report(calls, allowed, via);
         assertThat(calls)
@@ -173,12 +173,12 @@ final class ConformanceIT {
      * Replays the calls against a new agent that is configured like the recorded Consul agent, and
      * saves the responses.
      */
-    private static void replay(Path answers, Via via) throws Exception {
-        Path folder = answers.getParent();
+    private static void replay(Path responses, Via via) throws Exception {
+        Path directory = responses.getParent();
         // Usage texts contain the name under which the command was invoked.
-        Path consul = Files.createSymbolicLink(folder.resolve("consul"), Launcher.registry());
+        Path consul = Files.createSymbolicLink(directory.resolve("consul"), Launcher.registry());
         if (via == Via.WAN) {
-            replayAcrossDatacenters(folder, consul, answers);
+            replayAcrossDatacenters(directory, consul, responses);
             return;
         }
         // The comparison treats all ports in this range as equal.
@@ -198,8 +198,8 @@ final class ConformanceIT {
                         .with("enable_script_checks", true)
                         .with("check_update_interval", "0s")
                         .ports(Arrays.copyOf(ports, 5));
-        AgentProcess.Setup other = strict(Arrays.copyOfRange(ports, 6, 11));
-        Path socket = folder.resolve("s");
+        AgentProcess.Builder other = aclAgent(Arrays.copyOfRange(ports, 6, 11));
+        Path socket = directory.resolve("s");
         Map<String, String> variables =
                 Map.of(
                         "CLASSPATH",
@@ -213,7 +213,7 @@ final class ConformanceIT {
                     default -> "http://127.0.0.1:" + ports[0];
                 };
         if (via == Via.HTTPS) {
-            Certificates certificates = Certificates.in(folder);
+            Certificates certificates = Certificates.in(directory);
             certificates.addTo(setup).arguments("-https-port=" + ports[5]);
             variables = certificates.variables();
         } else if (via == Via.UNIX) {
@@ -226,9 +226,9 @@ final class ConformanceIT {
         }
         try (AgentProcess second = other.start();
                 AgentProcess agent = setup.start()) {
-            String said =
+            String output =
                     python(
-                            folder,
+                            directory,
                             variables,
                             0,
                             "capture.py",
@@ -246,27 +246,27 @@ final class ConformanceIT {
                             "--java",
                             Path.of(System.getProperty("java.home"), "bin/java").toString(),
                             "--out",
-                            answers.toString(),
+                            responses.toString(),
                             "--only",
                             String.join(",", via.groups()));
             assertThat(agent.isAlive())
-                    .as("agent is still running after the calls\n%s\n%s", said, agent.logTail())
+                    .as("agent is still running after the calls\n%s\n%s", output, agent.logTail())
                     .isTrue();
         }
         Files.delete(consul);
     }
 
     /** Replays the calls against agents with the same names and addresses as the recorded ones. */
-    private static void replayAcrossDatacenters(Path folder, Path consul, Path answers)
+    private static void replayAcrossDatacenters(Path directory, Path consul, Path responses)
             throws Exception {
         var agents = new ArrayList<AgentProcess>();
         try {
             DATACENTERS.forEach((name, address) -> agents.add(agent(name, address)));
             agents.forEach(AgentProcess::spawn);
             agents.forEach(AgentProcess::awaitReady);
-            var arguments = new ArrayList<>(List.of(consul.toString(), answers.toString()));
+            var arguments = new ArrayList<>(List.of(consul.toString(), responses.toString()));
             arguments.addAll(Via.WAN.groups());
-            python(folder, Map.of(), 0, "datacenters.py", arguments.toArray(String[]::new));
+            python(directory, Map.of(), 0, "datacenters.py", arguments.toArray(String[]::new));
         } finally {
             agents.forEach(AgentProcess::close);
         }
@@ -275,7 +275,7 @@ final class ConformanceIT {
     private static AgentProcess agent(String name, String address) {
         String datacenter = name.substring(0, 3);
         boolean isServer = name.charAt(4) == 's';
-        List<String> near =
+        List<String> localServers =
                 DATACENTERS.keySet().stream()
                         .filter(other -> other.startsWith(datacenter + "-s"))
                         .map(DATACENTERS::get)
@@ -296,12 +296,12 @@ final class ConformanceIT {
                         .with("server", isServer)
                         .with("bind_addr", address)
                         .with("client_addr", address)
-                        .with("retry_join", near)
+                        .with("retry_join", localServers)
                         .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
             // The last address is opened by datacenters.py and leads to dc3, which it makes appear
             // distant.
-            setup.with("bootstrap_expect", near.size())
+            setup.with("bootstrap_expect", localServers.size())
                     .with(
                             "retry_join_wan",
                             List.of(
@@ -317,7 +317,7 @@ final class ConformanceIT {
     }
 
     /** Returns a builder for the agent that serves the ACL calls. */
-    private static AgentProcess.Setup strict(int[] ports) {
+    private static AgentProcess.Builder aclAgent(int[] ports) {
         return AgentProcess.agent()
                 .with("node_name", "n1acl")
                 .with("node_id", "11111111-2222-3333-4444-555555555502")
@@ -328,16 +328,16 @@ final class ConformanceIT {
                 .ports(ports);
     }
 
-    private static List<Call> compare(Path answers, Via via) throws Exception {
+    private static List<Call> compare(Path responses, Via via) throws Exception {
         String lines =
                 python(
-                        answers.getParent(),
+                        responses.getParent(),
                         Map.of(),
                         1,
                         "capture.py",
                         "diff",
                         DATA.resolve("captures").toString(),
-                        answers.toString(),
+                        responses.toString(),
                         "--json",
                         "--only",
                         String.join(",", via.groups()));
@@ -346,7 +346,7 @@ final class ConformanceIT {
             JsonNode call = JSON.readTree(line);
             var differences = new ArrayList<String>();
             call.get("differences").forEach(difference -> differences.add(difference.asText()));
-            differences.removeIf(difference -> ADDED.matcher(difference).find());
+            differences.removeIf(difference -> ADDED_FIELDS.matcher(difference).find());
             calls.add(
                     new Call(
                             call.get("group").asText(),
@@ -413,25 +413,25 @@ final class ConformanceIT {
      * the exit code exceeds {@code maxExitCode}.
      */
     static String python(
-            Path folder,
+            Path directory,
             Map<String, String> variables,
-            int worst,
-            String program,
+            int maxExitCode,
+            String script,
             String... arguments)
             throws Exception {
-        var command = new ArrayList<>(List.of("python3", DATA.resolve(program).toString()));
+        var command = new ArrayList<>(List.of("python3", DATA.resolve(script).toString()));
         command.addAll(List.of(arguments));
-        Path output = Files.createTempFile(folder, "capture", ".out");
+        Path output = Files.createTempFile(directory, "capture", ".out");
         var builder =
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(output.toFile());
         builder.environment().putAll(variables);
         Process process = builder.start();
-        CleanupReaper.kill(process);
-        int exit = Launcher.exitOf(process, PATIENCE);
+        CleanupReaper.killOnExit(process);
+        int exit = Launcher.awaitExit(process, SCRIPT_TIMEOUT);
         String text = Files.readString(output, StandardCharsets.UTF_8);
-        assertThat(exit).as("%s\n%s", command, text).isBetween(0, worst);
+        assertThat(exit).as("%s\n%s", command, text).isBetween(0, maxExitCode);
         return text;
     }
 }

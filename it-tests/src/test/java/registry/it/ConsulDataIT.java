@@ -21,24 +21,24 @@ import registry.common.client.RegistryClient;
  */
 final class ConsulDataIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir private Path dir;
 
     private static int keys(AgentProcess agent) throws Exception {
-        JsonNode keys = JSON.readTree(agent.client().get("/v1/kv/?keys", PATIENCE).body());
+        JsonNode keys = JSON.readTree(agent.client().get("/v1/kv/?keys", TIMEOUT).body());
         return keys.size();
     }
 
     @Test
-    void aSnapshotOfConsulIsRestoredAndWrittenAgain() throws Exception {
+    void restoresAndExportsConsulSnapshot() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().with("node_name", "new").start()) {
             String http = agent.http();
-            agent.client().put("/v1/kv/a", new byte[] {1}, PATIENCE);
-            byte[] whole = Files.readAllBytes(FILES.resolve("plain.snap"));
-            Path cut = Files.write(dir.resolve("cut.snap"), Arrays.copyOf(whole, 3000));
-            assertThat(Launcher.run(http, "snapshot", "restore", cut.toString()).err())
+            agent.client().put("/v1/kv/a", new byte[] {1}, TIMEOUT);
+            byte[] snapshot = Files.readAllBytes(FILES.resolve("plain.snap"));
+            Path truncated = Files.write(dir.resolve("cut.snap"), Arrays.copyOf(snapshot, 3000));
+            assertThat(Launcher.run(http, "snapshot", "restore", truncated.toString()).err())
                     .contains("500 (the Consul snapshot is truncated");
             assertThat(keys(agent)).isEqualTo(1);
             Launcher.Result restored =
@@ -49,20 +49,20 @@ final class ConsulDataIT {
                             "Restored snapshot\nImported from Consul: keys: 308, nodes whose agents have not joined yet: 1, nodes"
                                     + " without an agent: 1, prepared queries: 2, services: 3, sessions: 2\n");
             assertThat(keys(agent)).isEqualTo(308);
-            String back = dir.resolve("back.snap").toString();
-            assertThat(Launcher.run(http, "snapshot", "save", "-format=consul", back).exit())
+            String exported = dir.resolve("back.snap").toString();
+            assertThat(Launcher.run(http, "snapshot", "save", "-format=consul", exported).exit())
                     .isZero();
-            assertThat(Launcher.run(http, "snapshot", "inspect", back).out())
+            assertThat(Launcher.run(http, "snapshot", "inspect", exported).out())
                     .containsPattern("Made by +Consul")
                     .containsPattern("KVS +308 ");
 
-            agent.client().put("/v1/kv/a", new byte[] {1}, PATIENCE);
+            agent.client().put("/v1/kv/a", new byte[] {1}, TIMEOUT);
             Launcher.Result imported = Launcher.run(http, "import", dataDir("plain").toString());
             assertThat(imported.out())
                     .startsWith("Imported from Consul: keys: 308, ")
                     .endsWith("Registered services: 1\nRegistered checks: 1\n");
             assertThat(keys(agent)).isEqualTo(308);
-            assertThat(agent.client().get("/v1/agent/service/web-1", PATIENCE).text())
+            assertThat(agent.client().get("/v1/agent/service/web-1", TIMEOUT).text())
                     .contains("\"Port\":8080");
         }
     }
@@ -84,18 +84,18 @@ final class ConsulDataIT {
     }
 
     @Test
-    void theFirstStartOnADataDirectoryTakesOverWhatIsThere() throws Exception {
+    void importsConsulDataDirectoryOnFirstStart() throws Exception {
         Path data = dataDir("plain");
         byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
             assertThat(keys(agent)).isEqualTo(308);
-            assertThat(agent.client().get("/v1/agent/self", PATIENCE).text())
+            assertThat(agent.client().get("/v1/agent/self", TIMEOUT).text())
                     .contains("88ada96b-d328-722c-275e-3544b50d6acf");
-            assertThat(agent.client().get("/v1/agent/service/web-1", PATIENCE).text())
+            assertThat(agent.client().get("/v1/agent/service/web-1", TIMEOUT).text())
                     .contains("\"Port\":8080");
-            assertThat(agent.client().get("/v1/health/service/web?passing", PATIENCE).text())
+            assertThat(agent.client().get("/v1/health/service/web?passing", TIMEOUT).text())
                     .contains("service:web-1");
-            agent.client().put("/v1/kv/later", new byte[] {1}, PATIENCE);
+            agent.client().put("/v1/kv/later", new byte[] {1}, TIMEOUT);
             agent.kill();
             agent.restart();
             assertThat(keys(agent)).isEqualTo(309);
@@ -104,7 +104,7 @@ final class ConsulDataIT {
     }
 
     @Test
-    void tokensOfConsulAreValidFromTheFirstStartOn() throws Exception {
+    void acceptsImportedTokensOnFirstStart() throws Exception {
         Map<String, Object> acl = Map.of("enabled", true, "default_policy", "deny");
         try (AgentProcess agent =
                 AgentProcess.agent()
@@ -116,18 +116,18 @@ final class ConsulDataIT {
             try (var app =
                     new RegistryClient(
                             agent.client().agent(), "aaaaaaaa-0000-4000-8000-000000000002")) {
-                assertThat(app.get("/v1/kv/app/bytes", PATIENCE).status()).isEqualTo(200);
-                assertThat(app.get("/v1/kv/empty", PATIENCE).status()).isEqualTo(403);
+                assertThat(app.get("/v1/kv/app/bytes", TIMEOUT).status()).isEqualTo(200);
+                assertThat(app.get("/v1/kv/empty", TIMEOUT).status()).isEqualTo(403);
             }
         }
     }
 
     @Test
-    void aServerDoesNotStartEmptyInThePlaceOfAStateThatItCanNotRead() throws Exception {
+    void failsToStartWhenConsulStateIsUnreadable() throws Exception {
         Path data = dataDir("plain");
         Files.write(data.resolve("raft/raft.db"), new byte[8192]);
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
-            assertThat(Launcher.exitOf(agent.spawn(), PATIENCE)).isEqualTo(1);
+            assertThat(Launcher.awaitExit(agent.spawn(), TIMEOUT)).isEqualTo(1);
             assertThat(agent.log())
                     .contains("failed to import Consul state")
                     .contains("is not a BoltDB file")
@@ -136,13 +136,13 @@ final class ConsulDataIT {
     }
 
     @Test
-    void oneOfSeveralServersSaysHowTheStateIsTakenOver() throws Exception {
+    void logsImportInstructionsWhenSeveralServersAreExpected() throws Exception {
         Path data = dataDir("plain");
         try (AgentProcess agent =
                 AgentProcess.agent().dataDir(data).with("bootstrap_expect", 3).prepare()) {
             agent.spawn();
             Awaitility.await()
-                    .atMost(PATIENCE)
+                    .atMost(TIMEOUT)
                     .until(() -> agent.log().contains("registry snapshot restore " + data));
             assertThat(agent.log()).contains("term 2, index 328");
         }

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @ExtendWith(NodeLogs.class)
 final class DamagedDatabaseIT {
-    private static final Duration PATIENCE = Duration.ofMinutes(4);
-    private static final Duration ASK = Duration.ofSeconds(10);
+    private static final Duration TIMEOUT = Duration.ofMinutes(4);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String SERVICE =
             """
@@ -47,25 +47,25 @@ final class DamagedDatabaseIT {
         MANIFEST_CUT,
         TABLE_GONE;
 
-        void doTo(Path dataDir) throws IOException {
+        void applyTo(Path dataDir) throws IOException {
             Path database = dataDir.resolve("db");
             switch (this) {
-                case LOG_CUT -> cut(newest(database, ".*\\.log"), 2, 3);
+                case LOG_CUT -> truncate(newest(database, ".*\\.log"), 2, 3);
                 case LOG_BITS -> {
                     Path log = newest(database, ".*\\.log");
                     byte[] bytes = Files.readAllBytes(log);
                     bytes[bytes.length / 2] ^= 16;
                     Files.write(log, bytes);
                 }
-                case MANIFEST_CUT -> cut(newest(database, "MANIFEST-.*"), 1, 2);
+                case MANIFEST_CUT -> truncate(newest(database, "MANIFEST-.*"), 1, 2);
                 case CURRENT_GONE -> Files.delete(database.resolve("CURRENT"));
                 case TABLE_GONE -> Files.delete(newest(database, ".*\\.sst"));
             }
         }
 
-        private static void cut(Path file, int part, int of) throws IOException {
+        private static void truncate(Path file, int numerator, int denominator) throws IOException {
             try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-                channel.truncate(channel.size() * part / of);
+                channel.truncate(channel.size() * numerator / denominator);
             }
         }
     }
@@ -80,12 +80,12 @@ final class DamagedDatabaseIT {
     }
 
     @Test
-    void aNodeComesBackWithAllThatItHad() throws Exception {
+    void recoversServerAndClientStateFromCluster() throws Exception {
         try (Cluster cluster =
                 Cluster.of(3).clients(1).with("enable_script_checks", true).start()) {
-            heal(cluster, cluster.awaitLeader(), Damage.LOG_CUT);
-            heal(cluster, cluster.clients().getFirst(), Damage.CURRENT_GONE);
-            foundNothing(cluster);
+            damageAndAssertRecovery(cluster, cluster.awaitLeader(), Damage.LOG_CUT);
+            damageAndAssertRecovery(cluster, cluster.clients().getFirst(), Damage.CURRENT_GONE);
+            assertNoDataLossWhenAllServersAreDamaged(cluster);
         }
     }
 
@@ -93,15 +93,15 @@ final class DamagedDatabaseIT {
      * Verifies that servers leave their databases untouched when all of them are damaged, so that
      * restoring two of the databases recovers all data.
      */
-    private static void foundNothing(Cluster cluster) throws Exception {
+    private static void assertNoDataLossWhenAllServersAreDamaged(Cluster cluster) throws Exception {
         List<Node> servers = cluster.servers();
         put(servers.getFirst(), "/v1/kv/before", "all were damaged");
         cluster.kill(servers);
         for (Node server : servers) {
-            Files.move(current(server), current(server).resolveSibling("away"));
+            Files.move(currentFile(server), currentFile(server).resolveSibling("away"));
             int before = server.agent().log().length();
             server.spawn();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .until(() ->
                             server.agent()
                                     .log()
@@ -111,35 +111,36 @@ final class DamagedDatabaseIT {
         }
         cluster.kill(servers);
         for (Node server : servers.subList(0, 2)) {
-            Files.move(current(server).resolveSibling("away"), current(server));
+            Files.move(currentFile(server).resolveSibling("away"), currentFile(server));
         }
         for (Node server : servers) {
             server.spawn();
         }
         for (Node server : servers) {
-            await().atMost(PATIENCE).until(server.agent()::isReady);
+            await().atMost(TIMEOUT).until(server.agent()::isReady);
             assertThat(text(server, "/v1/kv/before?raw")).isEqualTo("all were damaged");
         }
     }
 
-    private static Path current(Node server) {
+    private static Path currentFile(Node server) {
         return server.agent().dataDir().resolve("db/CURRENT");
     }
 
     @Tag("soak")
     @Test
-    void damagedDatabasesLoseNothing() throws Exception {
+    void losesNoDataForAnyKindOfDamage() throws Exception {
         try (Cluster cluster =
                 Cluster.of(3).clients(1).with("enable_script_checks", true).start()) {
             IntPredicate more = Soak.rounds();
             for (int round = 0; more.test(round); round++) {
                 Damage damage = Damage.values()[round % Damage.values().length];
-                heal(cluster, cluster.servers().get(round % 3), damage);
+                damageAndAssertRecovery(cluster, cluster.servers().get(round % 3), damage);
             }
         }
     }
 
-    private static void heal(Cluster cluster, Node victim, Damage damage) throws Exception {
+    private static void damageAndAssertRecovery(Cluster cluster, Node victim, Damage damage)
+            throws Exception {
         Node witness =
                 cluster.servers().stream().filter(node -> node != victim).findFirst().orElseThrow();
         put(victim, "/v1/agent/service/register", SERVICE);
@@ -151,27 +152,27 @@ final class DamagedDatabaseIT {
             }
         }
         try (var load = new RegistrationLoad(victim.agent());
-                var others = new Others(witness)) {
+                var background = new BackgroundClient(witness)) {
             load.start();
             load.awaitMore(300);
             victim.kill();
             load.stop();
-            damage.doTo(victim.agent().dataDir());
-            long began = System.nanoTime();
+            damage.applyTo(victim.agent().dataDir());
+            long startNanos = System.nanoTime();
             victim.spawn();
-            await().atMost(PATIENCE).until(victim.agent()::isReady);
-            long ready = (System.nanoTime() - began) / 1_000_000;
+            await().atMost(TIMEOUT).until(victim.agent()::isReady);
+            long readyMillis = (System.nanoTime() - startNanos) / 1_000_000;
             if (victim.isServer()) {
-                await().atMost(PATIENCE)
+                await().atMost(TIMEOUT)
                         .until(() -> text(victim, "/v1/status/peers").split(",").length == 3);
             }
             System.out.printf(
                     "damaged database: %s on %s: ready after %d ms, %d writes through another server%n",
-                    damage, victim, ready, others.acknowledged.get());
-            await().atMost(PATIENCE)
+                    damage, victim, readyMillis, background.acknowledged.get());
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(load.missing()).as("%s on %s", damage, victim).isEmpty());
-            others.assertWell();
+            background.assertUnaffected();
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
@@ -187,14 +188,14 @@ final class DamagedDatabaseIT {
      * A background client that writes to another server and verifies there that the victim's check
      * keeps passing.
      */
-    private static final class Others implements AutoCloseable {
+    private static final class BackgroundClient implements AutoCloseable {
         private final Node node;
         private final AtomicInteger acknowledged = new AtomicInteger();
-        private final List<String> wrong = new ArrayList<>();
+        private final List<String> unexpectedResponses = new ArrayList<>();
         private final Thread thread;
         private volatile boolean closed;
 
-        Others(Node node) {
+        BackgroundClient(Node node) {
             this.node = node;
             this.thread = Thread.ofPlatform().name("others").start(this::run);
         }
@@ -204,12 +205,12 @@ final class DamagedDatabaseIT {
                 try {
                     int next = acknowledged.get() + 1;
                     byte[] value = Integer.toString(next).getBytes(UTF_8);
-                    if (node.client().put("/v1/kv/others/" + next, value, ASK).isOk()) {
+                    if (node.client().put("/v1/kv/others/" + next, value, REQUEST_TIMEOUT).isOk()) {
                         acknowledged.set(next);
                     }
-                    var checks = node.client().get("/v1/health/checks/kept", ASK);
+                    var checks = node.client().get("/v1/health/checks/kept", REQUEST_TIMEOUT);
                     if (checks.isOk() && !checks.text().contains("\"Status\":\"passing\"")) {
-                        wrong.add(checks.text());
+                        unexpectedResponses.add(checks.text());
                     }
                 } catch (IOException noLeader) {
                     // Retry in the next iteration, because the cluster may be electing a leader.
@@ -220,9 +221,11 @@ final class DamagedDatabaseIT {
             }
         }
 
-        void assertWell() throws Exception {
+        void assertUnaffected() throws Exception {
             close();
-            assertThat(wrong).as("responses without the service's passing check").isEmpty();
+            assertThat(unexpectedResponses)
+                    .as("responses without the service's passing check")
+                    .isEmpty();
             assertThat(JSON.readTree(text(node, "/v1/kv/others/?keys")))
                     .hasSizeGreaterThanOrEqualTo(acknowledged.get());
         }
@@ -236,38 +239,40 @@ final class DamagedDatabaseIT {
 
     /** Runs the recovery commands exactly as they appear in the log. */
     @Test
-    void aSingleServerSaysWhichCommandsBringItBack(@TempDir Path dir) throws Exception {
+    void singleServerLogsWorkingRecoveryCommands(@TempDir Path dir) throws Exception {
         try (AgentProcess agent = AgentProcess.agent().dataDir(dir.resolve("data")).start()) {
             for (int i = 0; i < 10; i++) {
-                agent.client().put("/v1/kv/key" + i, new byte[50_000], ASK);
+                agent.client().put("/v1/kv/key" + i, new byte[50_000], REQUEST_TIMEOUT);
             }
             agent.signal("TERM");
-            agent.awaitExit(PATIENCE);
-            Damage.CURRENT_GONE.doTo(agent.dataDir());
+            agent.awaitExit(TIMEOUT);
+            Damage.CURRENT_GONE.applyTo(agent.dataDir());
             for (int start = 0; start < 2; start++) {
                 agent.spawn();
-                assertThat(agent.awaitExit(PATIENCE)).isEqualTo(1);
+                assertThat(agent.awaitExit(TIMEOUT)).isEqualTo(1);
             }
             assertThat(agent.log()).contains("CURRENT\" is missing", "nothing was changed");
-            Matcher said = Pattern.compile("run \"(mv|registry) ([^\"]*)\"").matcher(agent.log());
-            assertThat(said.find()).as(agent.logTail()).isTrue();
-            String[] move = said.group(2).split(" ");
+            Matcher commands =
+                    Pattern.compile("run \"(mv|registry) ([^\"]*)\"").matcher(agent.log());
+            assertThat(commands.find()).as(agent.logTail()).isTrue();
+            String[] move = commands.group(2).split(" ");
             Files.move(Path.of(move[0]), Path.of(move[1]));
-            assertThat(said.find()).as(agent.logTail()).isTrue();
+            assertThat(commands.find()).as(agent.logTail()).isTrue();
             agent.restart();
-            Launcher.Result restored = agent.cli(said.group(2).split(" "));
+            Launcher.Result restored = agent.cli(commands.group(2).split(" "));
             assertThat(restored.exit()).as(restored.all()).isZero();
-            assertThat(agent.client().get("/v1/kv/key9?raw", ASK).body()).hasSize(50_000);
+            assertThat(agent.client().get("/v1/kv/key9?raw", REQUEST_TIMEOUT).body())
+                    .hasSize(50_000);
         }
     }
 
     private static void put(Node node, String path, String body) throws Exception {
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> node.client().put(path, body.getBytes(UTF_8), ASK).isOk());
+                .until(() -> node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT).isOk());
     }
 
     private static String text(Node node, String path) throws IOException, InterruptedException {
-        return node.client().get(path, ASK).text();
+        return node.client().get(path, REQUEST_TIMEOUT).text();
     }
 }

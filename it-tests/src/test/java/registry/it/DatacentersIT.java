@@ -19,31 +19,31 @@ import registry.common.client.RegistryClient.Response;
 
 /** Tests two federated datacenters that have one server each and use TLS. */
 final class DatacentersIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final int[] FIRST = Ports.free(5);
-    private static final int[] SECOND = Ports.free(5);
+    private static final int[] DC1_PORTS = Ports.free(5);
+    private static final int[] DC2_PORTS = Ports.free(5);
 
-    @TempDir private static Path folder;
-    private static AgentProcess here;
-    private static AgentProcess there;
+    @TempDir private static Path directory;
+    private static AgentProcess dc1;
+    private static AgentProcess dc2;
 
     @BeforeAll
     static void start() {
-        Certificates.create(folder, "ca create");
-        here = prepare("dc1", FIRST, SECOND);
-        there = prepare("dc2", SECOND, FIRST);
-        here.spawn();
-        there.spawn();
-        here.awaitReady();
-        there.awaitReady();
-        await().atMost(PATIENCE)
-                .until(() -> get(here, "/v1/catalog/datacenters").equals("[\"dc1\",\"dc2\"]"));
+        Certificates.create(directory, "ca create");
+        dc1 = prepare("dc1", DC1_PORTS, DC2_PORTS);
+        dc2 = prepare("dc2", DC2_PORTS, DC1_PORTS);
+        dc1.spawn();
+        dc2.spawn();
+        dc1.awaitReady();
+        dc2.awaitReady();
+        await().atMost(TIMEOUT)
+                .until(() -> get(dc1, "/v1/catalog/datacenters").equals("[\"dc1\",\"dc2\"]"));
     }
 
     private static AgentProcess prepare(String datacenter, int[] ports, int[] others) {
-        Certificates.create(folder, "cert create -server -dc=" + datacenter);
-        String certificate = folder.resolve(datacenter + "-server-consul-0").toString();
+        Certificates.create(directory, "cert create -server -dc=" + datacenter);
+        String certificate = directory.resolve(datacenter + "-server-consul-0").toString();
         return AgentProcess.agent()
                 .ports(ports)
                 .with("datacenter", datacenter)
@@ -51,7 +51,7 @@ final class DatacentersIT {
                 .with("ui_config", Map.of("enabled", true))
                 .with("translate_wan_addrs", true)
                 .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
-                .with("ca_file", folder.resolve("consul-agent-ca.pem").toString())
+                .with("ca_file", directory.resolve("consul-agent-ca.pem").toString())
                 .with("cert_file", certificate + ".pem")
                 .with("key_file", certificate + "-key.pem")
                 .with("verify_incoming_rpc", true)
@@ -62,13 +62,13 @@ final class DatacentersIT {
 
     @AfterAll
     static void stop() {
-        here.close();
-        there.close();
+        dc1.close();
+        dc2.close();
     }
 
     private static Response send(AgentProcess agent, String method, String path, String body)
             throws IOException, InterruptedException {
-        return agent.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
+        return agent.client().send(method, path, body.getBytes(UTF_8), TIMEOUT);
     }
 
     private static String get(AgentProcess agent, String path)
@@ -77,58 +77,61 @@ final class DatacentersIT {
     }
 
     @Test
-    void theOtherDatacenterIsReadAndWritten() throws Exception {
-        assertThat(send(here, "PUT", "/v1/kv/a?dc=dc2", "far").text()).isEqualTo("true");
-        assertThat(send(here, "GET", "/v1/kv/a", "").status()).isEqualTo(404);
-        Response far = send(here, "GET", "/v1/kv/a?raw&dc=dc2", "");
-        assertThat(far.text()).isEqualTo("far");
+    void forwardsReadsAndWritesToRemoteDatacenter() throws Exception {
+        assertThat(send(dc1, "PUT", "/v1/kv/a?dc=dc2", "far").text()).isEqualTo("true");
+        assertThat(send(dc1, "GET", "/v1/kv/a", "").status()).isEqualTo(404);
+        Response remote = send(dc1, "GET", "/v1/kv/a?raw&dc=dc2", "");
+        assertThat(remote.text()).isEqualTo("far");
 
         String next =
-                "/v1/kv/a?raw&dc=dc2&wait=60s&index=" + far.header("X-Consul-Index").orElseThrow();
-        var blocked = CompletableFuture.supplyAsync(() -> uncheckedGet(here, next));
-        assertThat(send(there, "PUT", "/v1/kv/a", "changed").text()).isEqualTo("true");
+                "/v1/kv/a?raw&dc=dc2&wait=60s&index="
+                        + remote.header("X-Consul-Index").orElseThrow();
+        var blocked = CompletableFuture.supplyAsync(() -> uncheckedGet(dc1, next));
+        assertThat(send(dc2, "PUT", "/v1/kv/a", "changed").text()).isEqualTo("true");
         assertThat(blocked.get()).isEqualTo("changed");
 
         String service =
                 """
                 {"Datacenter":"dc2","Node":"w","Address":"10.0.0.1","Service":{"Service":"web"}}\
                 """;
-        assertThat(send(here, "PUT", "/v1/catalog/register", service).text()).isEqualTo("true");
-        assertThat(get(here, "/v1/health/service/web")).isEqualTo("[]");
-        assertThat(Dns.addresses(FIRST[1], "web.service.dc2.consul")).containsExactly("10.0.0.1 0");
-        assertThat(here.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
-        assertThat(here.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
+        assertThat(send(dc1, "PUT", "/v1/catalog/register", service).text()).isEqualTo("true");
+        assertThat(get(dc1, "/v1/health/service/web")).isEqualTo("[]");
+        assertThat(Dns.addresses(DC1_PORTS[1], "web.service.dc2.consul"))
+                .containsExactly("10.0.0.1 0");
+        assertThat(dc1.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
+        assertThat(dc1.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
         // The command fails because it could list only the local datacenter's members.
-        assertThat(here.cli("members", "-datacenter=dc2").exit()).isEqualTo(1);
-        assertThat(here.cli("members", "-wan").out())
+        assertThat(dc1.cli("members", "-datacenter=dc2").exit()).isEqualTo(1);
+        assertThat(dc1.cli("members", "-wan").out())
                 .containsPattern("dc1-s1\\.dc1 .* alive")
                 .containsPattern("dc2-s1\\.dc2 .* alive");
     }
 
     @Test
-    void theOtherDatacenterStandsIn() throws Exception {
+    void failsOverToRemoteDatacenter() throws Exception {
         String query =
                 """
                 {"Name":"api","Service":{"Service":"api","Failover":{"NearestN":1}}}\
                 """;
-        assertThat(send(here, "POST", "/v1/query", query).status()).isEqualTo(200);
+        assertThat(send(dc1, "POST", "/v1/query", query).status()).isEqualTo(200);
         String service = "{\"Node\":\"%s\",\"Address\":\"%s\",\"Service\":{\"Service\":\"api\"}}";
-        send(there, "PUT", "/v1/catalog/register", service.formatted("far", "10.2.0.1"));
-        assertThat(get(here, "/v1/health/service/api?passing&dc=any")).contains("10.2.0.1");
-        assertThat(get(here, "/v1/query/api/execute")).contains("\"Failovers\":1", "10.2.0.1");
-        assertThat(Dns.addresses(FIRST[1], "api.service.any.consul")).containsExactly("10.2.0.1 0");
-        assertThat(Dns.addresses(FIRST[1], "api.query.consul")).containsExactly("10.2.0.1 0");
+        send(dc2, "PUT", "/v1/catalog/register", service.formatted("far", "10.2.0.1"));
+        assertThat(get(dc1, "/v1/health/service/api?passing&dc=any")).contains("10.2.0.1");
+        assertThat(get(dc1, "/v1/query/api/execute")).contains("\"Failovers\":1", "10.2.0.1");
+        assertThat(Dns.addresses(DC1_PORTS[1], "api.service.any.consul"))
+                .containsExactly("10.2.0.1 0");
+        assertThat(Dns.addresses(DC1_PORTS[1], "api.query.consul")).containsExactly("10.2.0.1 0");
 
-        send(here, "PUT", "/v1/catalog/register", service.formatted("near", "10.1.0.1"));
-        assertThat(get(here, "/v1/health/service/api?passing&dc=any")).contains("10.1.0.1");
+        send(dc1, "PUT", "/v1/catalog/register", service.formatted("near", "10.1.0.1"));
+        assertThat(get(dc1, "/v1/health/service/api?passing&dc=any")).contains("10.1.0.1");
     }
 
     @Test
-    void theWebPageShowsTheOtherDatacenter() throws Exception {
+    void webUiShowsRemoteDatacenter() throws Exception {
         Browser.assumeInstalled();
-        send(there, "PUT", "/v1/kv/page", "x");
-        try (var browser = new Browser(Files.createDirectory(folder.resolve("browser")))) {
-            browser.open("http://" + here.http() + "/ui/#/kv");
+        send(dc2, "PUT", "/v1/kv/page", "x");
+        try (var browser = new Browser(Files.createDirectory(directory.resolve("browser")))) {
+            browser.open("http://" + dc1.http() + "/ui/#/kv");
             browser.awaitTrue("document.querySelector('header select')?.value === 'dc1'");
             browser.value(
                     """
@@ -152,30 +155,31 @@ final class DatacentersIT {
 
     /** Uses gossip encryption without TLS. The datacenters start with different keys. */
     @Test
-    void datacentersMeetWithACommonKey() throws Exception {
+    void federatesOnlyWhileGossipKeyIsShared() throws Exception {
         int[] first = Ports.free(5);
         int[] second = Ports.free(5);
-        try (var one = sealed("dc1", KEY, first, second);
-                var two = sealed("dc2", "i0P+gFTkLPg0h53eNYjydg==", second, first)) {
+        try (var one = prepareWithGossipKey("dc1", KEY, first, second);
+                var two = prepareWithGossipKey("dc2", "i0P+gFTkLPg0h53eNYjydg==", second, first)) {
             one.spawn();
             two.spawn();
             one.awaitReady();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .until(() ->
                             get(one, "/v1/catalog/nodes?dc=dc2")
                                     .contains("registry keyring -install=KEY"));
             assertThat(two.cli("keyring", "-install=" + KEY).exit()).isZero();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .until(() -> get(one, "/v1/catalog/nodes?dc=dc2").contains("\"dc2-s1\""));
             assertThat(two.cli("keyring", "-remove=" + KEY).exit()).isZero();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .until(() ->
                             get(one, "/v1/catalog/nodes?dc=dc2")
                                     .contains("registry keyring -install=KEY"));
         }
     }
 
-    private static AgentProcess sealed(String datacenter, String key, int[] ports, int[] others) {
+    private static AgentProcess prepareWithGossipKey(
+            String datacenter, String key, int[] ports, int[] others) {
         return AgentProcess.agent()
                 .ports(ports)
                 .with("datacenter", datacenter)
@@ -186,12 +190,12 @@ final class DatacentersIT {
     }
 
     @Test
-    void snapshotsComeFromTheOtherDatacenter() throws Exception {
-        String file = folder.resolve("far.snap").toString();
-        assertThat(here.cli("snapshot", "save", "-datacenter=dc2", file).out())
+    void savesSnapshotOfRemoteDatacenter() throws Exception {
+        String file = directory.resolve("far.snap").toString();
+        assertThat(dc1.cli("snapshot", "save", "-datacenter=dc2", file).out())
                 .contains("Saved and verified snapshot");
-        assertThat(here.cli("snapshot", "inspect", file).exit()).isZero();
-        assertThat(send(here, "PUT", "/v1/snapshot?dc=unknown", "no archive").text())
+        assertThat(dc1.cli("snapshot", "inspect", file).exit()).isZero();
+        assertThat(send(dc1, "PUT", "/v1/snapshot?dc=unknown", "no archive").text())
                 .isEqualTo("No path to datacenter");
     }
 }

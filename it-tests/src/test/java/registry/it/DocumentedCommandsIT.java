@@ -32,12 +32,12 @@ final class DocumentedCommandsIT {
     /** The slowest block starts a cluster of four agents. */
     private static final Duration BLOCK_TIMEOUT = Duration.ofMinutes(3);
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
     void everyDocumentedBlockSucceeds() throws Exception {
         try (Sandbox sandbox = Sandbox.open()) {
-            Path web = Files.writeString(folder.resolve("web.json"), WEB);
+            Path web = Files.writeString(directory.resolve("web.json"), WEB);
             sh(
                     sandbox,
                     "rm -rf /etc/consul.d; install -D -m 644 " + web + " /etc/consul.d/web.json");
@@ -50,7 +50,7 @@ final class DocumentedCommandsIT {
             Process agent =
                     sandbox.start(
                             "registry agent -data-dir /tmp/registry -node guide -config-file /etc/registry.hcl -config-dir /etc/consul.d",
-                            folder.resolve("agent.log"));
+                            directory.resolve("agent.log"));
             try {
                 await().atMost(Duration.ofSeconds(60))
                         .until(() -> sandbox.sh("registry why web").exit() == 0);
@@ -90,8 +90,8 @@ final class DocumentedCommandsIT {
     }
 
     private void sh(Sandbox sandbox, String script) throws IOException, InterruptedException {
-        Path file = Files.writeString(folder.resolve("block.sh"), script);
-        Path output = folder.resolve("block.log");
+        Path file = Files.writeString(directory.resolve("block.sh"), script);
+        Path output = directory.resolve("block.log");
         Process shell = sandbox.start("bash -e " + file + " </dev/null", output);
         try {
             boolean succeeded = shell.waitFor(BLOCK_TIMEOUT) && shell.exitValue() == 0;

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * storage format changes, and never remove one.
  */
 final class EarlierDataIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String TOKEN = "33333333-3333-3333-3333-333333333333";
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -52,9 +52,9 @@ final class EarlierDataIT {
 
     @TempDir private Path dir;
 
-    private Path unpack(String version, String what) throws Exception {
-        Path archive = dir.resolve(what + ".tar.gz");
-        try (InputStream in = resource("data/" + version + "/" + what + ".tar.gz")) {
+    private Path unpack(String version, String name) throws Exception {
+        Path archive = dir.resolve(name + ".tar.gz");
+        try (InputStream in = resource("data/" + version + "/" + name + ".tar.gz")) {
             Files.copy(in, archive);
         }
         Process tar =
@@ -62,7 +62,7 @@ final class EarlierDataIT {
                         .inheritIO()
                         .start();
         assertThat(tar.waitFor()).isZero();
-        return dir.resolve(what);
+        return dir.resolve(name);
     }
 
     private static InputStream resource(String path) {
@@ -71,40 +71,41 @@ final class EarlierDataIT {
         return in;
     }
 
-    private static JsonNode then(String version, String file) throws IOException {
+    private static JsonNode recordedResponse(String version, String file) throws IOException {
         try (InputStream in = resource("data/" + version + "/answers/" + file + ".json")) {
             return JSON.readTree(in);
         }
     }
 
-    private static JsonNode now(AgentProcess agent, String path) throws Exception {
-        return JSON.readTree(agent.client().get("/v1/" + path, PATIENCE).body());
+    private static JsonNode currentResponse(AgentProcess agent, String path) throws Exception {
+        return JSON.readTree(agent.client().get("/v1/" + path, TIMEOUT).body());
     }
 
     /** Asserts that every field of the recorded response is unchanged. New fields are allowed. */
-    private static void assertHolds(String where, JsonNode then, JsonNode now, String key) {
-        if (then instanceof ObjectNode object) {
-            for (var member : object.properties()) {
-                if (member.getKey().equals("Since")) {
+    private static void assertPreserved(
+            String path, JsonNode recorded, JsonNode current, String key) {
+        if (recorded instanceof ObjectNode object) {
+            for (var field : object.properties()) {
+                if (field.getKey().equals("Since")) {
                     continue; // An agent learns this field from the catalog only after startup.
                 }
-                String at = where + "." + member.getKey();
-                assertThat(now.has(member.getKey())).as(at).isTrue();
-                assertHolds(at, member.getValue(), now.get(member.getKey()), "");
+                String fieldPath = path + "." + field.getKey();
+                assertThat(current.has(field.getKey())).as(fieldPath).isTrue();
+                assertPreserved(fieldPath, field.getValue(), current.get(field.getKey()), "");
             }
-        } else if (then.isArray() && !key.isEmpty()) {
-            for (JsonNode row : then) {
+        } else if (recorded.isArray() && !key.isEmpty()) {
+            for (JsonNode row : recorded) {
                 String id = row.get(key).asText();
-                JsonNode same = null;
-                for (JsonNode candidate : now) {
-                    same = candidate.get(key).asText().equals(id) ? candidate : same;
+                JsonNode match = null;
+                for (JsonNode candidate : current) {
+                    match = candidate.get(key).asText().equals(id) ? candidate : match;
                 }
-                assertThat(same).as("%s contains %s", where, id).isNotNull();
-                assertHolds(where + "/" + id, row, same, "");
+                assertThat(match).as("%s contains %s", path, id).isNotNull();
+                assertPreserved(path + "/" + id, row, match, "");
             }
-            assertThat(now).as(where).hasSize(then.size());
+            assertThat(current).as(path).hasSize(recorded.size());
         } else {
-            assertThat(now).as(where).isEqualTo(then);
+            assertThat(current).as(path).isEqualTo(recorded);
         }
     }
 
@@ -121,13 +122,13 @@ final class EarlierDataIT {
                         .start()) {
             for (var read : READS.entrySet()) {
                 String file = read.getKey().replaceAll("[/?]", "_");
-                assertHolds(
+                assertPreserved(
                         read.getKey(),
-                        then(version, file),
-                        now(agent, read.getKey()),
+                        recordedResponse(version, file),
+                        currentResponse(agent, read.getKey()),
                         read.getValue());
             }
-            assertThat(agent.client().put("/v1/kv/after", new byte[1], PATIENCE).text())
+            assertThat(agent.client().put("/v1/kv/after", new byte[1], TIMEOUT).text())
                     .isEqualTo("true");
         }
     }
@@ -146,14 +147,21 @@ final class EarlierDataIT {
                                 .with("retry_join", List.of("127.0.0.1:" + ports[2]))
                                 .dataDir(data)
                                 .start()) {
-            assertHolds(
+            assertPreserved(
                     "services",
-                    then("0.9.0", "client_services"),
-                    now(client, "agent/services"),
+                    recordedResponse("0.9.0", "client_services"),
+                    currentResponse(client, "agent/services"),
                     "");
-            assertHolds("checks", then("0.9.0", "client_checks"), now(client, "agent/checks"), "");
-            await().atMost(PATIENCE)
-                    .until(() -> now(server, "health/service/db").toString().contains("moving"));
+            assertPreserved(
+                    "checks",
+                    recordedResponse("0.9.0", "client_checks"),
+                    currentResponse(client, "agent/checks"),
+                    "");
+            await().atMost(TIMEOUT)
+                    .until(() ->
+                            currentResponse(server, "health/service/db")
+                                    .toString()
+                                    .contains("moving"));
         }
     }
 }

@@ -97,7 +97,7 @@ final class FeatureLevelIT {
         }
     }
 
-    private static AgentProcess.Setup server(String name, Path launcher, int[] firstServerPorts) {
+    private static AgentProcess.Builder server(String name, Path launcher, int[] firstServerPorts) {
         return AgentProcess.agent()
                 .command(launcher)
                 .with("node_name", name)

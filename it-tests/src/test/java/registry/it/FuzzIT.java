@@ -33,12 +33,12 @@ import org.junit.jupiter.api.Test;
 final class FuzzIT {
     private static final Path CAPTURES =
             Path.of("src/test/resources/conformance/captures").toAbsolutePath();
-    private static final Path REFUSALS =
+    private static final Path KNOWN_ERRORS_FILE =
             Path.of("src/test/resources/fuzz/refusals.txt").toAbsolutePath();
     private static final int THREADS = 6;
-    private static final int HANG_MILLIS = 60_000;
+    private static final int RESPONSE_TIMEOUT_MILLIS = 60_000;
     private static final int SLOW_SENDERS = 40;
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long MIB = 1024 * 1024;
 
     /** A request line with a percent sign that is not followed by two hexadecimal digits. */
@@ -63,62 +63,63 @@ final class FuzzIT {
      * @param awaitIdleTimeout whether to wait until the agent disconnects slow senders, which takes
      *     about 30 seconds
      */
-    private static void fuzz(int count, boolean patient) throws Exception {
+    private static void fuzz(int count, boolean awaitIdleTimeout) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
-        var judge = new Judge(refusals());
+        var validator = new ResponseValidator(knownErrors());
         try (AgentProcess agent = AgentProcess.agent().with("node_name", "keeper").start()) {
             List<Socket> slow = openSlowSenders(agent);
-            keep(agent);
+            writeBaselineData(agent);
             // Warm up with a fifth of the inputs, so that compiled code and permanent buffers do
             // not count as a leak.
-            send(agent, new FuzzInputs(random, CAPTURES), count / 5, judge);
-            assertFaultless(agent, judge, seed);
-            tidy(agent);
+            send(agent, new FuzzInputs(random, CAPTURES), count / 5, validator);
+            assertNoFailures(agent, validator, seed);
+            deleteFuzzData(agent);
             long before = residentAfterCollection(agent);
 
-            send(agent, new FuzzInputs(random, CAPTURES), count - count / 5, judge);
-            assertFaultless(agent, judge, seed);
-            if (patient) {
-                awaitHungUp(slow);
+            send(agent, new FuzzInputs(random, CAPTURES), count - count / 5, validator);
+            assertNoFailures(agent, validator, seed);
+            if (awaitIdleTimeout) {
+                awaitDisconnected(slow);
             }
             for (Socket socket : slow) {
                 socket.close();
             }
-            tidy(agent);
+            deleteFuzzData(agent);
             long after = residentAfterCollection(agent);
             System.out.printf(
                     "fuzz: %d inputs %s, 0 hangs, statuses %s, memory %d -> %d MiB, seed %d%n",
-                    judge.sent.get(),
-                    judge.kinds,
-                    new TreeMap<>(judge.statuses),
+                    validator.sent.get(),
+                    validator.kinds,
+                    new TreeMap<>(validator.statuses),
                     before / MIB,
                     after / MIB,
                     seed);
             assertThat(after - before)
                     .as("memory growth in bytes, seed %d", seed)
                     .isLessThan(64 * MIB);
-            assertKept(agent);
+            assertBaselineDataIntact(agent);
 
             agent.kill();
             agent.restart();
-            assertKept(agent);
+            assertBaselineDataIntact(agent);
         }
     }
 
-    private static void assertFaultless(AgentProcess agent, Judge judge, long seed) {
+    private static void assertNoFailures(
+            AgentProcess agent, ResponseValidator validator, long seed) {
         assertThat(agent.isAlive())
                 .as("agent is running, seed %d\n%s", seed, agent.logTail())
                 .isTrue();
-        assertThat(judge.faults)
+        assertThat(validator.failures)
                 .as(
                         "failures among %d inputs, seed %d\n%s",
-                        judge.sent.get(), seed, agent.logTail())
+                        validator.sent.get(), seed, agent.logTail())
                 .isEmpty();
     }
 
     /** Writes the data that must survive the fuzzing. */
-    private static void keep(AgentProcess agent) throws Exception {
+    private static void writeBaselineData(AgentProcess agent) throws Exception {
         for (int i = 0; i < 100; i++) {
             put(agent, "/v1/kv/keep/" + i, "value " + i);
             put(
@@ -133,10 +134,10 @@ final class FuzzIT {
                 "{'Name':'keep-local','Port':7,'Check':{'TTL':'24h','Status':'passing'}}");
     }
 
-    private static void assertKept(AgentProcess agent) throws Exception {
+    private static void assertBaselineDataIntact(AgentProcess agent) throws Exception {
         assertThat(get(agent, "/v1/kv/keep/?keys")).as("keys").hasSize(100);
         for (int i = 0; i < 100; i += 9) {
-            assertThat(agent.client().get("/v1/kv/keep/" + i + "?raw", PATIENCE).text())
+            assertThat(agent.client().get("/v1/kv/keep/" + i + "?raw", TIMEOUT).text())
                     .isEqualTo("value " + i);
         }
         assertThat(get(agent, "/v1/catalog/service/keep")).as("catalog").hasSize(100);
@@ -148,11 +149,11 @@ final class FuzzIT {
     }
 
     /** Deletes the data that the inputs created, so that any remaining memory growth is a leak. */
-    private static void tidy(AgentProcess agent) throws Exception {
+    private static void deleteFuzzData(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
             if (!key.asText().startsWith("keep")) {
                 agent.client()
-                        .send("DELETE", "/v1/kv/" + escape(key.asText()), new byte[0], PATIENCE);
+                        .send("DELETE", "/v1/kv/" + escape(key.asText()), new byte[0], TIMEOUT);
             }
         }
         for (JsonNode node : get(agent, "/v1/catalog/nodes")) {
@@ -171,7 +172,7 @@ final class FuzzIT {
             throws Exception {
         for (String id : (Iterable<String>) () -> names(agent, list)) {
             if (!id.contains("keep")) {
-                agent.client().put(deregister + escape(id), new byte[0], PATIENCE);
+                agent.client().put(deregister + escape(id), new byte[0], TIMEOUT);
             }
         }
     }
@@ -188,21 +189,23 @@ final class FuzzIT {
         return java.net.URLEncoder.encode(segment, UTF_8).replace("+", "%20");
     }
 
-    private static void send(AgentProcess agent, FuzzInputs inputs, int count, Judge judge)
+    private static void send(
+            AgentProcess agent, FuzzInputs inputs, int count, ResponseValidator validator)
             throws InterruptedException {
-        var todo = new AtomicInteger(count);
+        var remaining = new AtomicInteger(count);
         var threads = new ArrayList<Thread>();
         for (int i = 0; i < THREADS; i++) {
             threads.add(
                     Thread.ofPlatform()
                             .start(() -> {
-                                var http = new RawHttp(agent.httpPort(), HANG_MILLIS);
-                                while (todo.getAndDecrement() > 0 && judge.faults.size() < 20) {
+                                var http = new RawHttp(agent.httpPort(), RESPONSE_TIMEOUT_MILLIS);
+                                while (remaining.getAndDecrement() > 0
+                                        && validator.failures.size() < 20) {
                                     FuzzInputs.Input input;
                                     synchronized (inputs) {
                                         input = inputs.next();
                                     }
-                                    judge.judge(
+                                    validator.validate(
                                             input, http.send(input.bytes(), input.endOfInput()));
                                 }
                             }));
@@ -213,30 +216,30 @@ final class FuzzIT {
     }
 
     /** A validator that counts responses and records the unacceptable ones. */
-    private static final class Judge {
-        final Map<String, String> faults = new ConcurrentHashMap<>();
+    private static final class ResponseValidator {
+        final Map<String, String> failures = new ConcurrentHashMap<>();
         final Map<String, Integer> kinds = new ConcurrentHashMap<>();
         final Map<Integer, Integer> statuses = new ConcurrentHashMap<>();
         final AtomicInteger sent = new AtomicInteger();
-        private final List<Pattern> refusals;
+        private final List<Pattern> knownErrors;
 
-        Judge(List<Pattern> refusals) {
-            this.refusals = refusals;
+        ResponseValidator(List<Pattern> knownErrors) {
+            this.knownErrors = knownErrors;
         }
 
-        void judge(FuzzInputs.Input input, RawHttp.Answer answer) {
+        void validate(FuzzInputs.Input input, RawHttp.Answer response) {
             sent.incrementAndGet();
             kinds.merge(input.kind(), 1, Integer::sum);
-            statuses.merge(answer.status(), 1, Integer::sum);
-            String fault = fault(input, answer);
-            if (fault != null) {
+            statuses.merge(response.status(), 1, Integer::sum);
+            String failure = findFailure(input, response);
+            if (failure != null) {
                 // Keep one example of each failure.
-                faults.putIfAbsent(fault, input.shown());
+                failures.putIfAbsent(failure, input.describe());
             }
         }
 
-        private String fault(FuzzInputs.Input input, RawHttp.Answer answer) {
-            int status = answer.status();
+        private String findFailure(FuzzInputs.Input input, RawHttp.Answer response) {
+            int status = response.status();
             if (status == RawHttp.Answer.HANG) {
                 return "hangs";
             }
@@ -248,16 +251,16 @@ final class FuzzIT {
                     switch (status) {
                         case 503 ->
                                 sent.contains("/agent/health/service/")
-                                        || !answer.header("Retry-After").isEmpty();
+                                        || !response.header("Retry-After").isEmpty();
                         case 500 ->
-                                refusals.stream()
+                                knownErrors.stream()
                                                 .anyMatch(text ->
-                                                        text.matcher(answer.body()).matches())
-                                        || answer.body().isEmpty()
+                                                        text.matcher(response.body()).matches())
+                                        || response.body().isEmpty()
                                                 && BAD_ESCAPE.matcher(sent).lookingAt();
                         default -> status < 500;
                     };
-            return known ? null : status + " \"" + answer.body() + "\"";
+            return known ? null : status + " \"" + response.body() + "\"";
         }
     }
 
@@ -266,9 +269,9 @@ final class FuzzIT {
      * recorded responses, with wildcards for quoted strings and numbers, and from {@code
      * refusals.txt}, which cites the source of each.
      */
-    private static List<Pattern> refusals() throws IOException {
+    private static List<Pattern> knownErrors() throws IOException {
         var patterns = new ArrayList<Pattern>();
-        for (String line : Files.readAllLines(REFUSALS)) {
+        for (String line : Files.readAllLines(KNOWN_ERRORS_FILE)) {
             if (!line.isBlank() && !line.startsWith("//")) {
                 patterns.add(Pattern.compile(line, Pattern.DOTALL));
             }
@@ -279,7 +282,7 @@ final class FuzzIT {
                     JsonNode response = step.path("response");
                     String text = response.path("text").asText();
                     if (response.path("status").asInt() == 500 && !text.isEmpty()) {
-                        patterns.add(opened(text));
+                        patterns.add(toWildcardPattern(text));
                     }
                 }
             }
@@ -287,7 +290,7 @@ final class FuzzIT {
         return patterns;
     }
 
-    private static Pattern opened(String text) {
+    private static Pattern toWildcardPattern(String text) {
         String literal = Pattern.quote(text);
         return Pattern.compile(
                 literal.replaceAll("\"[^\"]*\"", "\"\\\\E.*\\\\Q\"")
@@ -301,7 +304,7 @@ final class FuzzIT {
         var sockets = new ArrayList<Socket>();
         for (int i = 0; i < SLOW_SENDERS; i++) {
             var socket = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort());
-            String begun =
+            String partialRequest =
                     switch (i % 4) {
                         case 0 ->
                                 "PUT /v1/kv/fz/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nbeg";
@@ -311,14 +314,14 @@ final class FuzzIT {
                         default ->
                                 "PUT /v1/kv/fz/slow HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n10\r\nbeg";
                     };
-            socket.getOutputStream().write(begun.getBytes(UTF_8));
+            socket.getOutputStream().write(partialRequest.getBytes(UTF_8));
             sockets.add(socket);
         }
         return sockets;
     }
 
     /** Waits until the agent has closed all of the connections because of its idle timeout. */
-    private static void awaitHungUp(List<Socket> slow) {
+    private static void awaitDisconnected(List<Socket> slow) {
         await().atMost(45, SECONDS)
                 .pollInterval(250, MILLISECONDS)
                 .untilAsserted(() ->
@@ -346,18 +349,18 @@ final class FuzzIT {
                     Launcher.run(List.of(jcmd, Long.toString(agent.pid()), "GC.run"), Map.of(), "");
             assertThat(result.exit()).as(result.all()).isZero();
         }
-        return agent.figures().residentBytes();
+        return agent.stats().residentBytes();
     }
 
     private static JsonNode get(AgentProcess agent, String path)
             throws IOException, InterruptedException {
-        var answer = agent.client().get(path, PATIENCE);
-        return answer.status() == 404 ? JSON.createArrayNode() : JSON.readTree(answer.body());
+        var response = agent.client().get(path, TIMEOUT);
+        return response.status() == 404 ? JSON.createArrayNode() : JSON.readTree(response.body());
     }
 
     private static void put(AgentProcess agent, String path, String body)
             throws IOException, InterruptedException {
-        var answer = agent.client().put(path, body.replace('\'', '"').getBytes(UTF_8), PATIENCE);
-        assertThat(answer.status()).as("PUT %s: %s", path, answer.text()).isEqualTo(200);
+        var response = agent.client().put(path, body.replace('\'', '"').getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as("PUT %s: %s", path, response.text()).isEqualTo(200);
     }
 }

@@ -128,7 +128,7 @@ final class FuzzInputs {
      */
     record Input(String kind, byte[] bytes, boolean endOfInput, boolean wellFormed) {
         /** Returns the kind, the size and the escaped first bytes, for a failure message. */
-        String shown() {
+        String describe() {
             String text = new String(bytes, 0, Math.min(bytes.length, 700), ISO_8859_1);
             return kind + ", " + bytes.length + " bytes: " + JSON.valueToTree(text);
         }
@@ -152,19 +152,19 @@ final class FuzzInputs {
     private void addSeed(JsonNode request) {
         String path = request.path("path").asText();
         String method = request.path("method").asText();
-        boolean ends =
+        boolean changesMembership =
                 path.contains("/agent/leave")
                         || path.contains("/agent/join")
                         || path.contains("force-leave");
-        boolean endless = path.contains("/agent/monitor") || path.contains("pprof");
-        boolean parks = path.contains("index=") || path.contains("hash=");
-        boolean sweeps =
+        boolean streams = path.contains("/agent/monitor") || path.contains("pprof");
+        boolean blocks = path.contains("index=") || path.contains("hash=");
+        boolean destructive =
                 method.equals("DELETE")
                         || path.contains("/operator/") && !method.equals("GET")
                         || path.contains("/snapshot")
                         // With a missing or empty key, this operation would delete all keys.
                         || request.path("body").toString().contains("delete-tree");
-        if (!request.has("method") || ends || endless || parks || sweeps) {
+        if (!request.has("method") || changesMembership || streams || blocks || destructive) {
             return;
         }
         JsonNode body = request.path("body");
@@ -196,13 +196,13 @@ final class FuzzInputs {
         JsonNode body = read(seed.body());
         int changes = 1 + random.nextInt(3);
         for (int i = 0; i < changes; i++) {
-            body = change(body, 0);
+            body = mutate(body, 0);
         }
         return request(
                 "wrong JSON", seed.method(), seed.path(), body.toString().getBytes(UTF_8), "");
     }
 
-    private JsonNode change(JsonNode node, int depth) {
+    private JsonNode mutate(JsonNode node, int depth) {
         if (depth > 0 && random.nextInt(3) == 0 || !node.isContainerNode() || node.isEmpty()) {
             return oddValue();
         }
@@ -219,32 +219,32 @@ final class FuzzInputs {
                                         name.toLowerCase(java.util.Locale.ROOT),
                                         name.toUpperCase(java.util.Locale.ROOT)),
                                 oddValue());
-                default -> object.set(name, change(object.get(name), depth + 1));
+                default -> object.set(name, mutate(object.get(name), depth + 1));
             }
         } else if (node instanceof ArrayNode array) {
             int at = random.nextInt(array.size());
-            array.set(at, change(array.get(at), depth + 1));
+            array.set(at, mutate(array.get(at), depth + 1));
         }
         return node;
     }
 
     private JsonNode oddValue() {
-        JsonNodeFactory make = JsonNodeFactory.instance;
+        JsonNodeFactory factory = JsonNodeFactory.instance;
         return switch (random.nextInt(14)) {
-            case 0 -> make.nullNode();
-            case 1 -> make.numberNode(-1);
-            case 2 -> make.numberNode(new java.math.BigDecimal("1e400"));
-            case 3 -> make.numberNode(Long.MAX_VALUE);
-            case 4 -> make.numberNode(1.5);
-            case 5 -> make.textNode("");
-            case 6 -> make.textNode("x".repeat(random.nextInt(20_000)));
-            case 7 -> make.textNode("fz \u0000\u0007\n\ud83d\ude00<&>\u2028");
-            case 8 -> make.arrayNode().add(1).add("x").addNull();
-            case 9 -> make.objectNode();
-            case 10 -> make.booleanNode(random.nextBoolean());
-            case 11 -> make.arrayNode();
-            case 12 -> make.objectNode().put("ID", "fz").put("Name", 1);
-            default -> make.textNode("fz" + random.nextInt(50));
+            case 0 -> factory.nullNode();
+            case 1 -> factory.numberNode(-1);
+            case 2 -> factory.numberNode(new java.math.BigDecimal("1e400"));
+            case 3 -> factory.numberNode(Long.MAX_VALUE);
+            case 4 -> factory.numberNode(1.5);
+            case 5 -> factory.textNode("");
+            case 6 -> factory.textNode("x".repeat(random.nextInt(20_000)));
+            case 7 -> factory.textNode("fz \u0000\u0007\n\ud83d\ude00<&>\u2028");
+            case 8 -> factory.arrayNode().add(1).add("x").addNull();
+            case 9 -> factory.objectNode();
+            case 10 -> factory.booleanNode(random.nextBoolean());
+            case 11 -> factory.arrayNode();
+            case 12 -> factory.objectNode().put("ID", "fz").put("Name", 1);
+            default -> factory.textNode("fz" + random.nextInt(50));
         };
     }
 
@@ -255,7 +255,7 @@ final class FuzzInputs {
     private Input cutOrFlippedBody() {
         Seed seed = seedWithJson();
         byte[] body = seed.body().clone();
-        if (random.nextBoolean() || connects(body)) {
+        if (random.nextBoolean() || mayContainAddress(body)) {
             body = java.util.Arrays.copyOf(body, random.nextInt(body.length));
         } else {
             for (int i = 0; i <= random.nextInt(4); i++) {
@@ -265,7 +265,7 @@ final class FuzzInputs {
         return request("cut or flipped body", seed.method(), seed.path(), body, "");
     }
 
-    private static boolean connects(byte[] body) {
+    private static boolean mayContainAddress(byte[] body) {
         String text = new String(body, ISO_8859_1).toLowerCase(java.util.Locale.ROOT);
         return text.contains("http") || text.contains("tcp") || text.contains("grpc");
     }

@@ -20,7 +20,7 @@ final class HungDiskIT {
     public static void main(String[] args) throws IOException {
         CrashableDisk disk = CrashableDisk.ofMebibytes(16);
         disk.freeze();
-        System.out.println(disk.folder());
+        System.out.println(disk.directory());
         System.in.read();
     }
 

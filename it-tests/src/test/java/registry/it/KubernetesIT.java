@@ -188,7 +188,7 @@ class KubernetesIT {
                     variable.get("name").asText(),
                     fields.get(variable.at("/valueFrom/fieldRef/fieldPath").asText()));
         }
-        var command = new ArrayList<>(network.entry(address));
+        var command = new ArrayList<>(network.commandPrefix(address));
         command.addAll(List.of("unshare", "--mount", "sh", "-c", START_CONTAINER, "pod"));
         command.add(directory.resolve("hosts").toString());
         command.add(volumes.toString());
@@ -203,7 +203,7 @@ class KubernetesIT {
         environment.put("TMPDIR", volumes.resolve("tmp").toString());
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
         builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log(name).toFile()));
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         builder.environment().putAll(environment);
         pods.put(name, new Pod(address, builder.start()));
         publishAddresses();
@@ -224,7 +224,7 @@ class KubernetesIT {
         assertThat(process.exitValue()).isZero();
         // Like the address of a deleted pod, the old address drops packets instead of refusing
         // connections.
-        var removeAddress = new ArrayList<>(network.entry(pods.remove(name).address()));
+        var removeAddress = new ArrayList<>(network.commandPrefix(pods.remove(name).address()));
         removeAddress.addAll(List.of("ip", "link", "set", "eth0", "down"));
         run(removeAddress.toArray(String[]::new));
         publishAddresses();
@@ -304,7 +304,7 @@ class KubernetesIT {
     }
 
     private String onKubelet(String... command) {
-        var inNamespace = new ArrayList<>(network.entry(kubelet));
+        var inNamespace = new ArrayList<>(network.commandPrefix(kubelet));
         inNamespace.addAll(List.of(command));
         return Launcher.run(inNamespace, Map.of(), "").out();
     }

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** How the process starts, refuses to start, and ends: exit codes and signals. */
-@ExtendWith(Agents.class)
+@ExtendWith(SharedAgentExtension.class)
 final class LifecycleIT {
     private static final int HTTP = 0;
     private static final int GOSSIP = 2;
@@ -70,9 +70,11 @@ final class LifecycleIT {
     @Test
     void oneDatacenterCostsNothingForOthers(AgentProcess agent) throws Exception {
         // Whoever has connections to servers has both.
-        assertThat(ProcessStats.threads(agent.pid()))
+        assertThat(ProcessStats.threadNames(agent.pid()))
                 .containsOnlyOnce("transport-timer", "rpc-timer");
-        assertThat(ProcessStats.listening(agent.pid())).as("HTTP, DNS, gossip, server").hasSize(4);
+        assertThat(ProcessStats.listeningPorts(agent.pid()))
+                .as("HTTP, DNS, gossip, server")
+                .hasSize(4);
     }
 
     @Test
@@ -267,12 +269,12 @@ final class LifecycleIT {
         assertThat(Duration.ofNanos(best)).isLessThan(Duration.ofMillis(200));
     }
 
-    private static AgentProcess.Setup quickToLeave() {
+    private static AgentProcess.Builder quickToLeave() {
         return AgentProcess.agent().with("performance", Map.of("raft_multiplier", 1));
     }
 
     /** What an agent says that must not start: it ends with 1. */
-    private static String refusal(AgentProcess.Setup setup) {
+    private static String refusal(AgentProcess.Builder setup) {
         try (AgentProcess agent = setup.prepare()) {
             agent.spawn();
             assertThat(agent.awaitExit(PATIENCE)).as(agent.log()).isEqualTo(1);

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.json.Json;
 
 /** {@code registry lock}: programs that run one at a time, or so many, and end with their lock. */
-@ExtendWith(Agents.class)
+@ExtendWith(SharedAgentExtension.class)
 @Execution(ExecutionMode.CONCURRENT)
 final class LockIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -49,7 +49,7 @@ final class LockIT {
                         .redirectErrorStream(true)
                         .redirectOutput(
                                 ProcessBuilder.Redirect.appendTo(folder.resolve("said").toFile()));
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         Process process = builder.start();
         running.add(process);
         return process;
@@ -60,7 +60,7 @@ final class LockIT {
     }
 
     private int exit(Process process) throws Exception {
-        return Launcher.exitOf(process, PATIENCE);
+        return Launcher.awaitExit(process, PATIENCE);
     }
 
     private Path trace() {

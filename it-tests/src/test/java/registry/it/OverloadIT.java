@@ -136,7 +136,7 @@ final class OverloadIT {
         var few = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
         int[] ports = Ports.free(5);
         List<Socket> idle = new ArrayList<>();
-        try (AgentProcess agent = AgentProcess.agent().ports(ports).behind(few).start();
+        try (AgentProcess agent = AgentProcess.agent().ports(ports).commandPrefix(few).start();
                 HttpClient writer = HttpClient.newHttpClient()) {
             byte[] value = new byte[400_000];
             new Random(1).nextBytes(value);

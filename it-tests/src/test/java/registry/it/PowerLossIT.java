@@ -41,14 +41,14 @@ final class PowerLossIT {
     @Test
     void onlySyncedBytesSurviveACut() throws Exception {
         try (CrashableDisk disk = openDisk(16)) {
-            Path synced = Files.writeString(disk.folder().resolve("synced"), "here");
+            Path synced = Files.writeString(disk.directory().resolve("synced"), "here");
             try (var file = FileChannel.open(synced, StandardOpenOption.WRITE)) {
                 file.force(true);
             }
-            Files.writeString(disk.folder().resolve("unsynced"), "gone");
-            disk.cutWithoutProcesses(() -> {});
-            assertThat(disk.folder().resolve("synced")).hasContent("here");
-            assertThat(disk.folder().resolve("unsynced")).doesNotExist();
+            Files.writeString(disk.directory().resolve("unsynced"), "gone");
+            disk.cutPowerWith(() -> {});
+            assertThat(disk.directory().resolve("synced")).hasContent("here");
+            assertThat(disk.directory().resolve("unsynced")).doesNotExist();
         }
     }
 
@@ -108,13 +108,13 @@ final class PowerLossIT {
     private static int onNewDisk(int cuts, long seed, Moment moment) throws Exception {
         try (CrashableDisk disk = openDisk(DISK_MEBIBYTES);
                 AgentProcess agent =
-                        AgentProcess.agent().dataDir(disk.folder().resolve("data")).prepare();
+                        AgentProcess.agent().dataDir(disk.directory().resolve("data")).prepare();
                 var load = new RegistrationLoad(agent)) {
             agent.spawn();
             for (int cut = 1; cut <= cuts; cut++) {
                 load.start();
                 moment.await(agent, load);
-                disk.cut(agent);
+                disk.cutPower(agent);
                 load.stop();
                 agent.restart();
                 assertThat(load.missing())

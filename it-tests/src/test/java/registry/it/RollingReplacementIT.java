@@ -105,7 +105,7 @@ final class RollingReplacementIT {
     /**
      * @param earlier how many client agents are of the earlier version, if it was built
      */
-    private void start(Cluster.Plan plan, int earlier) throws Exception {
+    private void start(Cluster.Builder plan, int earlier) throws Exception {
         System.out.println("year: seed " + seed);
         certificates = Certificates.in(folder);
         cluster =
@@ -190,7 +190,7 @@ final class RollingReplacementIT {
                           web: {bind: "127.0.0.1:%d", check: {path: /}}
                         """
                                 .formatted(agents, front));
-        companion = Launcher.startCompanion(input, folder.resolve("companion.log"));
+        companion = Launcher.startRegistryHaproxy(input, folder.resolve("companion.log"));
     }
 
     private void replace(List<Step> steps) throws Exception {
@@ -293,7 +293,7 @@ final class RollingReplacementIT {
                             .allMatch(client -> load.hasSeen(client.name(), since));
                 });
         assertThat(load.failures()).as("%s, seed %d", step, seed).isEmpty();
-        assertThat(cluster.endedByThemselves()).isEmpty();
+        assertThat(cluster.unexpectedlyExitedNodes()).isEmpty();
     }
 
     private static TreeSet<Integer> passing(Node node) throws Exception {

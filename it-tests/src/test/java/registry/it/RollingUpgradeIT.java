@@ -81,7 +81,7 @@ final class RollingUpgradeIT {
     }
 
     private static AgentProcess earlier(String name, boolean server, List<String> join) {
-        AgentProcess.Setup setup =
+        AgentProcess.Builder setup =
                 AgentProcess.agent()
                         .command(EARLIER)
                         .with("node_name", name)
@@ -204,7 +204,7 @@ final class RollingUpgradeIT {
         assumeTrue(Files.exists(EARLIER), "no earlier version was built");
         int[] ports = Ports.free(5);
         int[] far = Ports.free(5);
-        AgentProcess.Setup client =
+        AgentProcess.Builder client =
                 AgentProcess.agent()
                         .with("datacenter", "dc2")
                         .with("node_name", "c1")

@@ -37,7 +37,7 @@ final class SystemdIT {
                         .redirectErrorStream(true)
                         .redirectOutput(heard.toFile())
                         .start();
-        CleanupReaper.kill(systemd);
+        CleanupReaper.killOnExit(systemd);
         Path consulD = Files.createDirectory(folder.resolve("consul.d"));
         Path definitions = consulD.resolve("web.json");
         Files.writeString(definitions, definitions(":1"));

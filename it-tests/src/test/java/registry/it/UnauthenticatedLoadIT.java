@@ -54,7 +54,7 @@ final class UnauthenticatedLoadIT {
     private static final long BYTE_NANOS = 50;
     private static final int MIB = 1 << 20;
 
-    /** ConnectionLimiter of the ports in what {@link AgentProcess.Setup#ports} takes. */
+    /** ConnectionLimiter of the ports in what {@link AgentProcess.Builder#ports} takes. */
     private static final int HTTP = 0;
 
     private static final int DNS = 1;
@@ -207,7 +207,7 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    private static AgentProcess.Setup agent(int[] ports, DatagramSocket silent) {
+    private static AgentProcess.Builder agent(int[] ports, DatagramSocket silent) {
         return AgentProcess.agent()
                 .ports(ports)
                 .denyByDefault("initial_management", "root")

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * {@code registry watch}: prints once, or starts a command for the first result and each change.
  */
-@ExtendWith(Agents.class)
+@ExtendWith(SharedAgentExtension.class)
 final class WatchIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -117,7 +117,7 @@ final class WatchIT {
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(folder.resolve("log").toFile());
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         Process process = builder.start();
         running.add(process);
         return process;

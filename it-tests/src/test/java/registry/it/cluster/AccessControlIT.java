@@ -110,7 +110,8 @@ final class AccessControlIT {
     @Tag("soak")
     @Test
     void aClusterAtWorkGoesFromOpenToDeny() throws Exception {
-        Cluster.Plan plan = Cluster.of(3).clients(2).later(1).with("encrypt", KEY).token(MANAGER);
+        Cluster.Builder plan =
+                Cluster.of(3).clients(2).later(1).with("encrypt", KEY).token(MANAGER);
         try (Cluster cluster = plan.start()) {
             Node newcomer = cluster.node("s4");
             List<Node> nodes = new ArrayList<>(cluster.nodes());

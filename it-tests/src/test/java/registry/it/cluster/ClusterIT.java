@@ -167,9 +167,9 @@ final class ClusterIT {
             System.out.printf(
                     "/proc/%d %s %s %s%n",
                     node.agent().pid(),
-                    node.agent().folder(),
+                    node.agent().directory(),
                     node.agent().dataDir().getParent(),
-                    String.join("", node.entry()).replaceFirst(".*=", ""));
+                    String.join("", node.commandPrefix()).replaceFirst(".*=", ""));
             Thread.currentThread().join();
         }
     }
@@ -189,7 +189,7 @@ final class ClusterIT {
     }
 
     private static int received(Node from, String send, Node to, String receive) throws Exception {
-        var command = new ArrayList<>(to.entry());
+        var command = new ArrayList<>(to.commandPrefix());
         command.addAll(List.of("python3", "-c", receive));
         Process receiver =
                 new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
@@ -221,7 +221,7 @@ final class ClusterIT {
     }
 
     private static Launcher.Result in(Node node, String line) {
-        var command = new ArrayList<>(node.entry());
+        var command = new ArrayList<>(node.commandPrefix());
         command.addAll(List.of("sh", "-c", line));
         return Launcher.run(command, Map.of(), "");
     }

@@ -269,7 +269,7 @@ final class ClusterIdentityIT {
             Node stagingClient =
                     client(cluster, "staging-client", cluster.addHost(), Map.of(), staging);
             awaitCluster(stagingClient, "staging", "production");
-            String snapshot = server.agent().folder().resolve("backup.snap").toString();
+            String snapshot = server.agent().directory().resolve("backup.snap").toString();
             run(server, "snapshot", "save", snapshot);
 
             run(staging, "snapshot", "restore", snapshot);
@@ -390,7 +390,7 @@ final class ClusterIdentityIT {
         }
     }
 
-    private static Cluster production(Cluster.Plan plan) {
+    private static Cluster production(Cluster.Builder plan) {
         Cluster cluster = plan.start();
         try {
             name(cluster.node("s1"), "production");

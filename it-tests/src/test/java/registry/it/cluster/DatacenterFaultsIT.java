@@ -297,7 +297,7 @@ final class DatacenterFaultsIT {
     }
 
     private static String nft(Node at, String commands) throws IOException {
-        var command = new ArrayList<>(at.entry());
+        var command = new ArrayList<>(at.commandPrefix());
         command.addAll(List.of("nft", "-f", "-"));
         Launcher.Result result =
                 Launcher.run(command, Map.of("PATH", "/usr/sbin:/usr/bin"), commands);

@@ -64,7 +64,9 @@ final class FreezeAfterRestartIT {
                     "freeze after restart: round %d: killed %s, frozen %s, restart %s: %d ms%n",
                     i, killed, frozen, restart, took.toMillis());
             LockSupport.parkNanos(REFUSED.toNanos());
-            assertThat(cluster.endedByThemselves()).as("round %d, seed %d", i, seed).isEmpty();
+            assertThat(cluster.unexpectedlyExitedNodes())
+                    .as("round %d, seed %d", i, seed)
+                    .isEmpty();
             longest = took.compareTo(longest) > 0 ? took : longest;
         }
         assertThat(longest).isLessThan(Duration.ofSeconds(10));

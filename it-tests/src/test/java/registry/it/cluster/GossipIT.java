@@ -192,7 +192,7 @@ final class GossipIT {
 
     /** Runs a script in a node's network; returns the number that it prints. */
     private static int python(Node in, String script, String... arguments) {
-        var command = new ArrayList<>(in.entry());
+        var command = new ArrayList<>(in.commandPrefix());
         command.addAll(List.of("python3", "-c", script));
         command.addAll(List.of(arguments));
         return Integer.parseInt(Launcher.run(command, Map.of(), "").all().strip());

@@ -69,7 +69,8 @@ final class LongRunIT {
                         .pollInterval(Duration.ofSeconds(1))
                         .atMost(Soak.LENGTH.plusMinutes(1))
                         .failFast(() ->
-                                !cluster.endedByThemselves().isEmpty() || !companion.isAlive())
+                                !cluster.unexpectedlyExitedNodes().isEmpty()
+                                        || !companion.isAlive())
                         .until(() -> holdings.length().compareTo(Soak.LENGTH) >= 0);
             } finally {
                 clock.shutdownNow();
@@ -135,7 +136,7 @@ final class LongRunIT {
                                                                 node.client().agent().toString())
                                                         .toList()),
                                         front));
-        Process companion = Launcher.startCompanion(input, folder.resolve("companion.log"));
+        Process companion = Launcher.startRegistryHaproxy(input, folder.resolve("companion.log"));
         var client = new RegistryClient(URI.create("http://127.0.0.1:" + front), null);
         Awaitility.await()
                 .atMost(Duration.ofMinutes(1))

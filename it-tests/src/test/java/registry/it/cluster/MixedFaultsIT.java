@@ -87,7 +87,8 @@ final class MixedFaultsIT {
     /**
      * @param more decides from the number of injected faults whether to inject another
      */
-    private static void mix(Cluster.Plan plan, List<Fault> faults, IntPredicate more, Timing timing)
+    private static void mix(
+            Cluster.Builder plan, List<Fault> faults, IntPredicate more, Timing timing)
             throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
@@ -177,8 +178,8 @@ final class MixedFaultsIT {
                 for (Workload workload : all.reversed()) {
                     violations.addAll(workload.violations());
                 }
-                if (!cluster.endedByThemselves().isEmpty()) {
-                    violations.add(cluster.endedByThemselves() + " ended by themselves");
+                if (!cluster.unexpectedlyExitedNodes().isEmpty()) {
+                    violations.add(cluster.unexpectedlyExitedNodes() + " ended by themselves");
                 }
                 violations.addAll(Replicas.differences(cluster));
                 assertThat(violations).as("seed %d", seed).isEmpty();

@@ -156,7 +156,7 @@ final class Nemesis {
         }
         keepFaultFor(duration.minusNanos(System.nanoTime() - began));
 
-        List<Node> exited = new ArrayList<>(cluster.endedByThemselves());
+        List<Node> exited = new ArrayList<>(cluster.unexpectedlyExitedNodes());
         if (trouble == Fault.FULL_DISK || trouble == Fault.CRASH_LOOP) {
             exited.removeAll(victims);
         }
@@ -485,7 +485,7 @@ final class Nemesis {
      * the disk has room again: the database reports the failure to the next writer.
      */
     private void restartEnded() {
-        for (Node node : cluster.endedByThemselves()) {
+        for (Node node : cluster.unexpectedlyExitedNodes()) {
             System.out.println(node + " has ended itself");
             node.spawn();
         }

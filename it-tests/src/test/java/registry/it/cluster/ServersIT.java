@@ -302,7 +302,7 @@ final class ServersIT {
     }
 
     private static void run(Node node, String... words) {
-        var command = new ArrayList<>(node.entry());
+        var command = new ArrayList<>(node.commandPrefix());
         command.addAll(Arrays.asList(words));
         var result = Launcher.run(command, Map.of("PATH", "/usr/sbin:/sbin:/usr/bin:/bin"), "");
         assertThat(result.exit()).as(result.all()).isZero();

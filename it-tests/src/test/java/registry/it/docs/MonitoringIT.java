@@ -134,7 +134,8 @@ final class MonitoringIT {
         }
     }
 
-    private AgentProcess.Setup server(String name, String joinAddress, Certificates certificates) {
+    private AgentProcess.Builder server(
+            String name, String joinAddress, Certificates certificates) {
         return AgentProcess.agent()
                 .with("node_name", name)
                 .with("bootstrap_expect", 2)
@@ -181,7 +182,7 @@ final class MonitoringIT {
                         .redirectErrorStream(true)
                         .redirectOutput(directory.resolve("prometheus.log").toFile())
                         .start();
-        CleanupReaper.kill(process);
+        CleanupReaper.killOnExit(process);
         processes.add(process);
     }
 
@@ -198,7 +199,8 @@ final class MonitoringIT {
                 """
                         .formatted(agent.http(), metricsPort, servicePort);
         Path file = Files.writeString(directory.resolve("registry-haproxy.yaml"), config);
-        processes.add(Launcher.startCompanion(file, directory.resolve("registry-haproxy.log")));
+        processes.add(
+                Launcher.startRegistryHaproxy(file, directory.resolve("registry-haproxy.log")));
     }
 
     /** Returns the dashboard's queries, and each selector in them and in the alerts. */

@@ -77,7 +77,7 @@ record HostileRegistrations(Site site, SplittableRandom random) {
     /** With {@code generated} random ones beside the fixed. */
     Outcome attack(int rate, int generated) {
         int trap = registry.it.Ports.free(1)[0];
-        Set<Integer> listening = ProcessStats.listening(site.haproxy().workerPid());
+        Set<Integer> listening = ProcessStats.listeningPorts(site.haproxy().workerPid());
         Set<String> proxies = site.haproxy().proxies();
         List<String> mustBeNamed = new ArrayList<>();
         int refused = 0;
@@ -96,7 +96,7 @@ record HostileRegistrations(Site site, SplittableRandom random) {
             double follows = changes.registerUnder(load);
             load.stop();
             List<String> intruders = new ArrayList<>();
-            ProcessStats.listening(site.haproxy().workerPid()).stream()
+            ProcessStats.listeningPorts(site.haproxy().workerPid()).stream()
                     .filter(port -> !listening.contains(port))
                     .forEach(port -> intruders.add("listens on " + port));
             site.haproxy().proxies().stream()

@@ -67,7 +67,7 @@ final class PatroniMember implements AutoCloseable {
         command.addAll(List.of("patroni", folder.resolve("patroni.yaml").toString()));
         var builder =
                 new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         patroni = builder.redirectOutput(Redirect.appendTo(folder.resolve("log").toFile())).start();
     }
 

@@ -228,7 +228,7 @@ final class Site implements AutoCloseable {
         companion =
                 spawn(
                         "companion",
-                        Launcher.companion().toString(),
+                        Launcher.registryHaproxy().toString(),
                         "run",
                         "-config",
                         inputFile().toString());
@@ -264,7 +264,7 @@ final class Site implements AutoCloseable {
     Launcher.Result status() {
         return Launcher.run(
                 List.of(
-                        Launcher.companion().toString(),
+                        Launcher.registryHaproxy().toString(),
                         "status",
                         "-config",
                         inputFile().toString()),
@@ -498,7 +498,7 @@ final class Site implements AutoCloseable {
                         .redirectOutput(
                                 ProcessBuilder.Redirect.appendTo(
                                         folder.resolve(name + ".log").toFile()));
-        Launcher.forgetConsulVariables(builder);
+        Launcher.removeConsulVariables(builder);
         try {
             return builder.start();
         } catch (IOException e) {

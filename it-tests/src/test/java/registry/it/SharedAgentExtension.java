@@ -11,7 +11,7 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
  * parameter, and prints the last lines of its log when a test fails. Tests must use unique names
  * and leave the agent running.
  */
-final class Agents implements ParameterResolver, TestExecutionExceptionHandler {
+final class SharedAgentExtension implements ParameterResolver, TestExecutionExceptionHandler {
     private static @Nullable AgentProcess agent;
 
     @Override
