@@ -16,7 +16,8 @@ import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 
 /**
- * Imported nodes that had an agent are kept as they were for ten minutes, in which it may return.
+ * Tests the grace period after an import: a node that had an agent is kept unchanged for ten
+ * minutes so that the agent can rejoin.
  */
 class AwaitedNodeTest {
     private static final String OLD_ID = "11111111-2222-3333-4444-555555555555";
@@ -28,7 +29,10 @@ class AwaitedNodeTest {
         return await().atMost(Duration.ofSeconds(60));
     }
 
-    /** An archive of Consul with the agents n1 and n2; n2 carries web, and holds a lock. */
+    /**
+     * Imports a Consul snapshot with the agents n1 and n2. The node n2 has the service web and
+     * holds a lock.
+     */
     private ConsulState.Imported twoAgents() throws Exception {
         Path file = dir.resolve("consul.snap");
         try (var old = new TestServer(dir.resolve("old"))) {
@@ -47,7 +51,10 @@ class AwaitedNodeTest {
         return ConsulFiles.convert(file);
     }
 
-    /** Lets time pass, and the leader look at the members twice: at once, and for good. */
+    /**
+     * Advances the clock and waits for two member reconciliations by the leader. They are triggered
+     * by a new member that first joins and then fails.
+     */
     private static void pass(TestServer test, Duration time, String newcomer) {
         test.nanos.addAndGet(time.toNanos());
         test.members.put(newcomer, "10.0.1.1", 0, MembershipView.State.ALIVE);
@@ -88,7 +95,7 @@ class AwaitedNodeTest {
             pass(test, Duration.ofMinutes(11), "b");
             assertThat(test.text("GET /v1/health/node/", "n2")).contains("\"passing\"");
             assertThat(test.text("GET /v1/kv/", "lock")).contains("\"Session\"");
-            // From now on it is a member as any other.
+            // After it has rejoined, the node is treated like any other member.
             test.members.forget("n2");
             pass(test, Duration.ZERO, "c");
             pass(test, Duration.ofSeconds(61), "d");

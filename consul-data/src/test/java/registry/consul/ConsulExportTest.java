@@ -23,9 +23,12 @@ import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessageUnpacker;
 import registry.server.TestServer;
 
-/** What was imported is exported as the real Consul wrote it. */
+/** Tests that importing and then exporting a snapshot reproduces the rows that Consul wrote. */
 class ConsulExportTest {
-    /** Rows that servers make for themselves, and need not find in a snapshot. */
+    /**
+     * Row types that servers generate themselves, and that a snapshot therefore does not have to
+     * contain.
+     */
     private static final List<MessageType> OWN =
             List.of(
                     MessageType.AUTOPILOT,
@@ -44,7 +47,7 @@ class ConsulExportTest {
         return file;
     }
 
-    /** The rows as they are encoded, sorted; in each, members of maps sorted, indexes 0. */
+    /** Returns the rows of an archive in sorted order, each normalized by {@link #encoding}. */
     private static List<String> rows(Path archive) throws IOException {
         byte[] state = ConsulFiles.state(archive);
         MessageUnpacker in = MessagePack.newDefaultUnpacker(state);
@@ -62,8 +65,8 @@ class ConsulExportTest {
     }
 
     /**
-     * The very bytes of a value, except that members are sorted and indexes left out, hashes, and
-     * the type of old tokens.
+     * Returns the encoded bytes of the next value in hexadecimal. Map fields are sorted, and the
+     * values of indexes, hashes and {@code Type} (which legacy tokens have) are omitted.
      */
     private static String encoding(MessageUnpacker in, byte[] all) throws IOException {
         int from = (int) in.getTotalReadBytes();
@@ -99,14 +102,17 @@ class ConsulExportTest {
         assertThat(rows(exported(original))).hasSizeGreaterThan(320).isEqualTo(rows(original));
     }
 
-    /** Consul's decoder finds members by name, but its encoder sorts them, and so does ours. */
+    /**
+     * Consul's decoder accepts fields in any order, but its encoder sorts them, so the export does
+     * too.
+     */
     @Test
     void membersStandInTheOrderOfTheOriginal() throws Exception {
         assertThat(keys(exported(ConsulFiles.archive("plain"))))
                 .isEqualTo(keys(ConsulFiles.archive("plain")));
     }
 
-    /** Member names of the first row of each type, as they stand in the file. */
+    /** Returns the field names of the first row of each type, in file order. */
     private static Map<String, List<String>> keys(Path archive) throws IOException {
         var keys = new TreeMap<String, List<String>>();
         StateFile.read(
@@ -121,7 +127,9 @@ class ConsulExportTest {
         return keys;
     }
 
-    /** Rows that were written here have members that Consul does not know. */
+    /**
+     * Rows that registry wrote have fields that Consul does not know. The export must omit them.
+     */
     @Test
     void aStateOfThisProgramHasTheMembersOfTheOriginal() throws Exception {
         byte[] ours;

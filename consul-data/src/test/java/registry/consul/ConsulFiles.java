@@ -18,7 +18,10 @@ import registry.server.TestServer;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
 
-/** What a real Consul 1.9.8 has left behind, for tests; see the README beside the files. */
+/**
+ * Access to the snapshots, data directories and HTTP responses recorded from Consul 1.9.8. See the
+ * README in their directory.
+ */
 final class ConsulFiles {
     private static final Path DIRECTORY = Path.of("src/test/resources/consul");
 
@@ -47,7 +50,7 @@ final class ConsulFiles {
         return to.resolve(name);
     }
 
-    /** The rows in an archive, as they are encoded. */
+    /** Returns the encoded rows of an archive, which are the contents of its {@code state.bin}. */
     static byte[] state(Path archive) throws IOException {
         var state = new ByteArrayOutputStream();
         try (InputStream in = new GZIPInputStream(Files.newInputStream(archive))) {
@@ -61,13 +64,17 @@ final class ConsulFiles {
         return state.toByteArray();
     }
 
-    /** What the Consul answered; its numbers were rounded as floating-point ones. */
+    /** Returns a recorded Consul response, normalized by {@link #comparable}. */
     static JsonNode answer(String name, String question) throws IOException {
         Path file = DIRECTORY.resolve(name + "-answers").resolve(question + ".json");
         return comparable(Json.tree(Files.readAllBytes(file)));
     }
 
-    /** Without what an import changes on purpose: where in the log a row was last changed. */
+    /**
+     * Normalizes a response in place. Removes {@code ModifyIndex}, which an import changes on
+     * purpose, and converts {@code Flags} to floating point, because the recorded values were
+     * rounded that way.
+     */
     static JsonNode comparable(JsonNode answer) {
         for (JsonNode each : answer) {
             comparable(each);
@@ -85,7 +92,7 @@ final class ConsulFiles {
         return ConsulState.open(from).convert("dc1");
     }
 
-    /** Puts an imported state in the place of the server's. */
+    /** Replaces the server's state with an imported state. */
     static void restore(TestServer test, ConsulState.Imported imported) {
         var out = new ByteArrayOutputStream();
         try {
@@ -96,7 +103,7 @@ final class ConsulFiles {
         }
     }
 
-    /** An archive of the server's state. */
+    /** Returns a snapshot archive of the server's state. */
     static byte[] save(TestServer test) throws IOException, InterruptedException {
         var out = new ByteArrayOutputStream();
         test.server.call(SnapshotEndpoint.save()).writeTo(out);

@@ -29,7 +29,10 @@ import registry.rpc.acl.DefaultPolicy;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
-/** What a real Consul has left behind is read, and answers here are those that it gave. */
+/**
+ * Tests that data recorded from Consul is imported, and that the server then returns the same
+ * responses as Consul did.
+ */
 class ConsulStateTest {
     @TempDir private Path dir;
 
@@ -123,13 +126,16 @@ class ConsulStateTest {
         }
     }
 
-    /** Without the hash, which is another one here. */
+    /**
+     * Returns the rows of a list without {@code Hash}, which registry computes differently, and
+     * {@code SecretID}.
+     */
     private static List<JsonNode> rows(JsonNode list) {
         var rows = new ArrayList<JsonNode>();
         list.forEach(row -> rows.add(((ObjectNode) row).without(List.of("Hash", "SecretID"))));
-        // That of this cluster's own configuration.
+        // Skip the initial management token, which comes from the test cluster's configuration.
         rows.removeIf(row -> row.path("Description").asText().startsWith("Initial"));
-        // Consul has it since 1.16.
+        // Skip the built-in policy that Consul added in 1.16, after the recorded version.
         rows.removeIf(row -> row.path("Name").asText().startsWith("builtin/"));
         return rows;
     }
@@ -184,7 +190,7 @@ class ConsulStateTest {
         }
     }
 
-    /** As somebody does who edits it. */
+    /** Simulates a manual edit: the gzip stream is valid, but the contents have changed. */
     @Test
     void aChangedContentIsFoundByItsChecksum() throws Exception {
         byte[] tar;
@@ -216,7 +222,7 @@ class ConsulStateTest {
                 .hasMessageEndingWith("REGISTRY_HEAP=600m");
     }
 
-    /** As a Nomad's, which has the same kind of archive. */
+    /** Nomad, for example, uses the same archive format. */
     @Test
     void theStateOfAnotherProgramIsNoSnapshotOfConsul() {
         assertThatThrownBy(() ->

@@ -11,7 +11,10 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Whatever is in the files, they are read or refused with a message: nothing else comes out. */
+/**
+ * Fuzz tests for the import. A corrupt file must either be read or fail with an {@code IOException}
+ * that has a message.
+ */
 class DamagedDataTest {
     private static final int ROUNDS = Integer.getInteger("registry.property.damages", 150);
 
@@ -19,7 +22,7 @@ class DamagedDataTest {
 
     @TempDir private Path dir;
 
-    /** True when it went well; anything but an IOException fails the test. */
+    /** An import of corrupt data. Any exception other than {@code IOException} fails the test. */
     private interface Attempt {
         void run() throws IOException;
     }

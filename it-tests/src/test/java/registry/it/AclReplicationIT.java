@@ -106,7 +106,7 @@ final class AclReplicationIT {
             // The primary restarts without its data.
             Files.move(dataDir, directory.resolve("lost"));
             primary.restart();
-            await().atMost(TIMEOUT).until(() -> status(secondary).contains("founded anew"));
+            await().atMost(TIMEOUT).until(() -> status(secondary).contains("was recreated"));
             assertThat(send(secondary, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
             cli(secondary, "acl", "replication", "-accept");
             await().atMost(TIMEOUT)

@@ -27,9 +27,9 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
 /**
- * One fault after the other in a cluster of five. Each time the sentence on top of an open web page
- * says what users of the services notice, {@code registry status} says the same, and all is well
- * again when the fault is over. Prints how long the page took.
+ * Injects one fault at a time into a cluster of five agents. For each fault, the headline of the
+ * open web UI and {@code registry status} must describe the impact on services, and the cluster
+ * must be reported as healthy after recovery. Prints how long the web UI took to show each fault.
  */
 @Tag("soak")
 @Timeout(180)
@@ -46,10 +46,10 @@ final class HealthSummaryFaultsIT {
     private static Browser browser;
     private static HttpServer backend;
 
-    /** What the backend of shop-1 answers with 503; empty while it is well. */
+    /** The body of the 503 response from the backend of shop-1, or empty while it is healthy. */
     private static volatile String trouble = "";
 
-    /** Lets answers go that wait; null while none has to. */
+    /** The latch that blocks the backend's responses, or null if they are not blocked. */
     private static volatile CountDownLatch stuck;
 
     @BeforeAll
@@ -144,9 +144,9 @@ final class HealthSummaryFaultsIT {
     }
 
     /**
-     * Waits until the page and the command line name a fault.
+     * Waits until both the web UI and {@code registry status} report a fault.
      *
-     * @param rows what the list of problems says besides
+     * @param details additional texts that the list of problems must contain
      */
     private static void notice(String sentence, int exit, String... rows) throws IOException {
         long begun = System.nanoTime();
@@ -273,7 +273,7 @@ final class HealthSummaryFaultsIT {
                 "The cluster has no leader",
                 CRITICAL,
                 "1 of 3 servers is available, but a quorum requires 2. Servers s1 and s2 are unreachable");
-        // What was known is still there, in a new tab as well.
+        // Stale data remains available, even after the page is loaded again.
         browser.open(here.client().agent() + "/ui/#/services");
         browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An agent on a host that runs other Java programs and talks to old ones, and whose names move. */
+/**
+ * Tests how an agent interacts with its host: inherited process settings, endpoints that support
+ * only TLS 1.0, and host names whose address changes.
+ */
 final class HostSettingsIT {
     private static final String DEFINITIONS =
             """
@@ -62,7 +65,7 @@ final class HostSettingsIT {
                     });
 
             sandbox.sh("echo 127.0.0.9 moved.test >/etc/hosts");
-            // The JVM would keep the address for 30 s.
+            // The timeout is shorter than the JVM's default DNS cache TTL of 30 seconds.
             await().atMost(Duration.ofSeconds(20))
                     .until(() -> checks(sandbox, ".moved.Status").equals("critical"));
         } finally {
@@ -71,7 +74,10 @@ final class HostSettingsIT {
         }
     }
 
-    /** What a check gets. What differs in every process is left out. */
+    /**
+     * A script that records its environment, resource limits and signal masks, except for variables
+     * that differ in every process.
+     */
     private static final String PROBE =
             """
             #!/bin/sh
@@ -87,7 +93,8 @@ final class HostSettingsIT {
         Path starter =
                 script(
                         "starter",
-                        // The launcher hears these two signals also when nohup started it.
+                        // The launcher restores the default handling of these two signals, even
+                        // under nohup.
                         "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT %s %s/wanted\nexec %s \"$@\"\n"
                                 .formatted(probe, folder, consul));
         var check =

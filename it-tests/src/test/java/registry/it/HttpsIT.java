@@ -16,7 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
 /**
- * An agent that is reached over HTTPS and a UNIX socket only, set up as docs/guides/tls.md says.
+ * Tests an agent that is reachable only over HTTPS and a Unix socket, configured as in
+ * docs/guides/tls.md.
  */
 final class HttpsIT {
     @Test

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The clients that Maven can fetch, as their authors published them, against an agent with access
- * control; the rest of them is {@code make interop}.
+ * Runs the unmodified Java client libraries that Maven can download against an agent with ACLs
+ * enabled. {@code make interop} covers the remaining clients.
  */
 final class InteropIT {
     private static final List<String> CLIENTS = List.of("kiwiproject", "ecwid", "vertx");
@@ -33,9 +33,9 @@ final class InteropIT {
         builder.environment().put("INTEROP_OVER", "acl");
         Process run = builder.start();
         try {
-            assertThat(run.waitFor(5, MINUTES)).as("ends").isTrue();
+            assertThat(run.waitFor(5, MINUTES)).as("script exited").isTrue();
         } finally {
-            // The script ends its agent.
+            // The script stops its agent when it is terminated.
             run.destroy();
         }
         String said = Files.readString(output, UTF_8);

@@ -17,14 +17,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The agent dies in the middle of registrations at full speed: whatever it had acknowledged is
- * there when it comes back.
+ * Kills an agent under heavy registration load and verifies that every acknowledged write survives
+ * the restart.
  */
 final class KillNineIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** A check's state and the index of its last change, by check id. */
+    /** A check's status and the index of its last change. */
     private record CheckState(String status, long modifyIndex) {}
 
     @Test
@@ -64,7 +64,7 @@ final class KillNineIT {
                 List<String> missing = load.missing();
                 assertThat(missing)
                         .as(
-                                "acknowledged and lost by kill %d, seed %d\n%s",
+                                "acknowledged writes lost by kill %d, seed %d\n%s",
                                 round, seed, agent.logTail())
                         .isEmpty();
             }
@@ -74,7 +74,7 @@ final class KillNineIT {
         }
     }
 
-    /** One check of each sort, in a state that its next run would not change. */
+    /** Registers TTL, script and TCP checks, and returns their states once these are stable. */
     private static Map<String, CheckState> registerChecks(AgentProcess agent) throws Exception {
         register(
                 agent,
@@ -113,7 +113,10 @@ final class KillNineIT {
         assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     }
 
-    /** States as the catalogue has them; a check that flapped has another index. */
+    /**
+     * Returns the catalog state of the checks, by check ID. The index reveals a check that has
+     * flapped.
+     */
     private static Map<String, CheckState> checks(AgentProcess agent, Iterable<String> ids)
             throws Exception {
         var states = new LinkedHashMap<String, CheckState>();

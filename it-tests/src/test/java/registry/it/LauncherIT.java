@@ -16,7 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The shell part of {@code bin/registry}: finding itself, finding Java, and answering at once. */
+/**
+ * Tests the {@code bin/registry} shell script: locating the installation and Java, choosing JVM
+ * flags, and printing the version.
+ */
 class LauncherIT {
     private static final Path HOME = Path.of(System.getProperty("registry.home")).toAbsolutePath();
     private static final String VERSION =
@@ -76,8 +79,7 @@ class LauncherIT {
         Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
         Map<String, String> path =
                 Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
-        // /bin/false would answer without a word; any later Java of this machine prints its
-        // version.
+        // /bin/false would print nothing, whereas a newer Java on this host prints its version.
         Ended ended = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
         assertThat(ended.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
     }
@@ -114,7 +116,7 @@ class LauncherIT {
     })
     void aServerMayTakeMoreMemoryThanAClientAgent(String command, String heap, int megabytes)
             throws Exception {
-        // As Kubernetes mounts a ConfigMap.
+        // Kubernetes mounts the files of a ConfigMap as symlinks.
         Path data = Files.createDirectories(dir.resolve("mounted"));
         Files.writeString(data.resolve("server.json"), "{\"server\": true}");
         Path config = Files.createDirectories(dir.resolve("config"));
@@ -132,7 +134,10 @@ class LauncherIT {
                 .containsPattern(" MaxHeapSize += " + ((long) megabytes << 20) + " ");
     }
 
-    /** In place of Java: leaves an orphan behind, and has the first process send the signal on. */
+    /**
+     * A replacement for Java that creates an orphan process, waits until it is reaped, and then
+     * expects PID 1 to forward SIGTERM.
+     */
     private static final String ORPHANS =
             """
             #!/bin/sh
@@ -152,7 +157,7 @@ class LauncherIT {
         boolean may =
                 start(Map.of(), Stream.concat(first.stream(), Stream.of("true")).toList()).code()
                         == 0;
-        assumeTrue(may || Sandbox.isRequired(), "no namespaces here");
+        assumeTrue(may || Sandbox.isRequired(), "PID namespaces are not available");
         String registry = HOME.resolve("bin/registry").toString();
         Ended ended =
                 start(
@@ -221,7 +226,7 @@ class LauncherIT {
         builder.environment().putAll(environment);
         Process process = builder.start();
         try {
-            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("%s ends", command).isTrue();
+            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("%s exited", command).isTrue();
         } finally {
             process.destroyForcibly();
         }

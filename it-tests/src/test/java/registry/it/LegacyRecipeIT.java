@@ -16,9 +16,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A recipe of 2014 for Consul 0.3 and HAProxy, its commands typed as they stand, with {@code
- * consul} as a symlink to our launcher: port 80 and 8500, /tmp/consul and /etc/consul.d are the
- * real ones, inside a sandbox.
+ * Runs the unmodified commands of a 2014 tutorial for Consul 0.3 and HAProxy, with {@code consul}
+ * as a symlink to the launcher. A sandbox allows the test to use the tutorial's ports (80 and 8500)
+ * and paths (/tmp/consul and /etc/consul.d).
  */
 final class LegacyRecipeIT {
     private static final String WEB_JSON =
@@ -52,14 +52,20 @@ final class LegacyRecipeIT {
             service haproxy reload
             """;
 
-    /** Stands for the init system, which a sandbox has not: notes what it is told. */
+    /**
+     * A replacement for the {@code service} command that logs its arguments, because the sandbox
+     * has no init system.
+     */
     private static final String SERVICE =
             """
             #!/bin/sh
             echo "$@" >>/tmp/service.log
             """;
 
-    /** The sandbox has no way out: whatever is sent to an address of elsewhere is counted here. */
+    /**
+     * A command that prints the number of packets without a route. The sandbox has no default
+     * route, so this counts attempts to reach external hosts.
+     */
     private static final String PACKETS_WITHOUT_ROUTE =
             "awk '/^Ip:/ && !c {for (i = 1; i <= NF; i++) if ($i == \"OutNoRoutes\") c = i; next} /^Ip:/ {print $c}' /proc/net/snmp";
 
@@ -75,7 +81,8 @@ final class LegacyRecipeIT {
         } catch (IOException e) {
             if (Sandbox.isRequired()) {
                 throw new AssertionError(
-                        "root on a build server must be able to open a sandbox", e);
+                        "failed to create a sandbox, which is required when running as root in CI",
+                        e);
             }
             Assumptions.abort(e.getMessage());
         }
@@ -97,7 +104,7 @@ final class LegacyRecipeIT {
         install("/usr/local/bin/service", SERVICE, "755");
         sh("rm -rf /etc/consul.d");
         install("/etc/consul.d/web.json", WEB_JSON, "644");
-        // What this machine has of these names is hidden by the sandbox, not removed.
+        // The sandbox's overlay only hides these directories. They are not deleted from the host.
         sh("rm -rf /tmp/consul /etc/haproxy && mkdir /etc/haproxy");
         sh("ln -sf " + Launcher.registry() + " /usr/local/bin/consul");
         Process web =
@@ -139,9 +146,9 @@ final class LegacyRecipeIT {
                 .untilAsserted(() -> assertThat(checkStatus()).isEqualTo("critical"));
         await().atMost(60, SECONDS)
                 .untilAsserted(() -> assertThat(reloads()).as(log("watch")).isGreaterThan(before));
-        assertThat(watch.isAlive()).as("the watch goes on\n%s", log("watch")).isTrue();
+        assertThat(watch.isAlive()).as("watch is still running\n%s", log("watch")).isTrue();
         assertThat(ask(PACKETS_WITHOUT_ROUTE))
-                .as("packets that wanted to leave this machine")
+                .as("packets sent to external addresses")
                 .isEqualTo("0");
     }
 
@@ -150,7 +157,7 @@ final class LegacyRecipeIT {
                 "curl -s http://127.0.0.1:8500/v1/health/checks/web-frontend | jq -r '.[].Status'");
     }
 
-    /** How often the handler of the watch has run to its end. */
+    /** Returns how many times the watch handler has completed. */
     private long reloads() {
         return sandbox.sh("cat /tmp/service.log")
                 .out()
@@ -168,7 +175,7 @@ final class LegacyRecipeIT {
         assertThat(sandbox.sh(line)).as(line).extracting(Launcher.Result::exit).isEqualTo(0);
     }
 
-    /** Output of a line of shell without the last line end. */
+    /** Runs a shell command in the sandbox and returns its stripped output. */
     private String ask(String line) {
         return sandbox.sh(line).out().strip();
     }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How the process starts, refuses to start, and ends: exit codes and signals. */
+/** Tests the agent's startup, startup failures, signal handling and exit codes. */
 @ExtendWith(SharedAgentExtension.class)
 final class LifecycleIT {
     private static final int HTTP = 0;
@@ -36,7 +36,7 @@ final class LifecycleIT {
             put(agent, "/v1/kv/before", "the end");
             agent.signal("TERM");
             assertThat(agent.awaitExit(PATIENCE)).isZero();
-            // The configuration of a cluster to come does not take the data from its first server.
+            // A standalone server must keep its data when it is reconfigured for a future cluster.
             agent.reconfigure("bootstrap_expect", 3);
             agent.reconfigure("datacenter", "dc2");
             agent.restart();
@@ -49,13 +49,11 @@ final class LifecycleIT {
             assertThat(agent.client().get("/v1/kv/before?raw", PATIENCE).text())
                     .isEqualTo("the end");
             agent.signal("INT");
-            assertThat(agent.awaitExit(PATIENCE))
-                    .as("a server does not leave on an interrupt")
-                    .isZero();
+            assertThat(agent.awaitExit(PATIENCE)).as("exit code after SIGINT").isZero();
         }
     }
 
-    /** Clients keep connections in pools, and take one that was closed for an error. */
+    /** Clients pool their connections and report an error if the agent has closed an idle one. */
     @Test
     @Tag("soak")
     void aConnectionStaysOpenBetweenRequests(AgentProcess agent) throws Exception {
@@ -66,10 +64,13 @@ final class LifecycleIT {
         }
     }
 
-    /** Without {@code retry_join_wan} there is no thread and no port for other datacenters. */
+    /**
+     * Without {@code retry_join_wan}, the agent starts no threads and opens no port for WAN
+     * federation.
+     */
     @Test
     void oneDatacenterCostsNothingForOthers(AgentProcess agent) throws Exception {
-        // Whoever has connections to servers has both.
+        // Each transport to a datacenter's servers starts one of each of these threads.
         assertThat(ProcessStats.threadNames(agent.pid()))
                 .containsOnlyOnce("transport-timer", "rpc-timer");
         assertThat(ProcessStats.listeningPorts(agent.pid()))
@@ -85,7 +86,9 @@ final class LifecycleIT {
         }
     }
 
-    /** The package starts the new version at once: the agent's sessions and services stay. */
+    /**
+     * A package upgrade restarts the agent immediately, so its sessions and services must remain.
+     */
     @Test
     void doesNotLeaveWhenAPackageHasReplacedIt(@TempDir Path runtime) throws Exception {
         Path jdk = Path.of(System.getProperty("java.home"));
@@ -114,7 +117,7 @@ final class LifecycleIT {
         }
     }
 
-    /** As nohup and a script's background job start it. */
+    /** Both nohup and background jobs in scripts start the agent with signals ignored. */
     @Test
     void hearsSignalsThatItsStarterIgnores(@TempDir Path folder) throws Exception {
         Path starter = folder.resolve("starter");
@@ -143,7 +146,9 @@ final class LifecycleIT {
         }
     }
 
-    /** Configuration management starts an agent, writes the next file and reloads at once. */
+    /**
+     * Configuration management tools may start an agent, write another file and reload immediately.
+     */
     @Test
     void signalsDuringTheStartWaitForItsEnd() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().with("log_level", "err").prepare()) {
@@ -164,13 +169,13 @@ final class LifecycleIT {
     }
 
     /**
-     * Docker's log driver waits for a server that is away, or somebody has pressed Ctrl-S; and
-     * logrotate has renamed the other file.
+     * Standard output blocks when Docker's log driver waits for an unavailable server or a user
+     * presses Ctrl-S. The test also renames the log file, as logrotate does.
      */
     @Test
     void unreadOutputHoldsUpNothing(@TempDir Path folder) throws Exception {
         Path starter = folder.resolve("starter");
-        // The pipe is full before the first line.
+        // Fill the pipe before the agent writes its first line.
         Files.writeString(
                 starter,
                 """
@@ -208,7 +213,7 @@ final class LifecycleIT {
             sandbox = Sandbox.open();
         } catch (IOException e) {
             assertThat(Sandbox.isRequired())
-                    .as("root on a build server without a sandbox: %s", e.getMessage())
+                    .as("a sandbox is required when running as root in CI: %s", e.getMessage())
                     .isFalse();
             Assumptions.abort(e.getMessage());
             return;
@@ -216,8 +221,7 @@ final class LifecycleIT {
         try (sandbox) {
             String hide =
                     "mkdir -p /usr/lib/jvm && mount -t tmpfs none /usr/lib/jvm; unset JAVA_HOME REGISTRY_JAVA; ";
-            // Nothing but a shell's own needs on the path: no java, whatever this machine has
-            // installed.
+            // Put only the tools that the launcher needs on the PATH, to hide any installed Java.
             String path =
                     "mkdir /tmp/bin; for c in sh readlink; do ln -s $(command -v $c) /tmp/bin/$c; done; export PATH=/tmp/bin; ";
             Launcher.Result result = sandbox.sh(hide + path + Launcher.registry() + " agent -dev");
@@ -236,7 +240,7 @@ final class LifecycleIT {
                 int[] ports = free.clone();
                 ports[i] = taken;
                 String said = refusal(AgentProcess.agent().ports(ports));
-                assertThat(said).as("position " + i).contains(Integer.toString(taken));
+                assertThat(said).as("port index " + i).contains(Integer.toString(taken));
             }
         }
     }
@@ -246,7 +250,7 @@ final class LifecycleIT {
         try (AgentProcess first = AgentProcess.agent().start()) {
             assertThat(refusal(AgentProcess.agent().dataDir(first.dataDir())))
                     .contains(first.dataDir().toString());
-            assertThat(first.isReady()).as("the first one goes on").isTrue();
+            assertThat(first.isReady()).as("first agent is still ready").isTrue();
         }
     }
 
@@ -264,8 +268,8 @@ final class LifecycleIT {
             new ProcessBuilder(Launcher.registry().toString(), "version").start().waitFor();
             best = Math.min(best, System.nanoTime() - began);
         }
-        // 50 ms is the aim on an idle machine; ten times as much would be a JVM started for
-        // nothing.
+        // The target is 50 ms on an idle host. Starting a JVM unnecessarily would take about ten
+        // times as long.
         assertThat(Duration.ofNanos(best)).isLessThan(Duration.ofMillis(200));
     }
 
@@ -273,7 +277,9 @@ final class LifecycleIT {
         return AgentProcess.agent().with("performance", Map.of("raft_multiplier", 1));
     }
 
-    /** What an agent says that must not start: it ends with 1. */
+    /**
+     * Starts an agent that must exit with code 1 and without a stack trace, and returns its output.
+     */
     private static String refusal(AgentProcess.Builder setup) {
         try (AgentProcess agent = setup.prepare()) {
             agent.spawn();

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.json.Json;
 
-/** {@code registry lock}: programs that run one at a time, or so many, and end with their lock. */
+/**
+ * Tests that {@code registry lock} limits how many child processes run concurrently, and terminates
+ * the child when the lock is lost.
+ */
 @ExtendWith(SharedAgentExtension.class)
 @Execution(ExecutionMode.CONCURRENT)
 final class LockIT {
@@ -67,12 +70,12 @@ final class LockIT {
         return folder.resolve("trace");
     }
 
-    /** A program that says when it begins and ends. */
+    /** Returns a shell command that records its start and exit in the trace file. */
     private String traced() {
         return "echo in >> %1$s; sleep 0.3; echo out >> %1$s".formatted(trace());
     }
 
-    /** How many ran at the same time, at most. */
+    /** Returns the maximum number of commands that ran concurrently. */
     private int most() throws IOException {
         int now = 0;
         int most = 0;
@@ -80,13 +83,13 @@ final class LockIT {
             now += line.equals("in") ? 1 : -1;
             most = Math.max(most, now);
         }
-        assertThat(now).as("all have ended").isZero();
+        assertThat(now).as("commands still running").isZero();
         return most;
     }
 
     private void assertNothingLeft(String prefix) throws Exception {
         assertThat(agent.client().get("/v1/kv/" + prefix + "?keys", PATIENCE).status())
-                .as("keys are left")
+                .as("status of listing the lock's keys")
                 .isEqualTo(404);
     }
 
@@ -142,7 +145,10 @@ final class LockIT {
         assertNothingLeft("li/lost");
     }
 
-    /** Its agent may be cut off, and the others think that it is gone. */
+    /**
+     * The agent may be partitioned, in which case the rest of the cluster considers the lock
+     * released.
+     */
     @Test
     void aLockThatCannotBeRenewedEndsTheProgram() throws Exception {
         try (AgentProcess frozen = AgentProcess.agent().start()) {
@@ -174,7 +180,7 @@ final class LockIT {
                 .isEqualTo("[]");
         assertNothingLeft("li/signal");
         assertThat(exit(lock("-timeout=10s", "li/signal", "true")))
-                .as("free at once, without a lock-delay: %s", said())
+                .as("lock is available without a lock delay: %s", said())
                 .isZero();
     }
 

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What {@code make run} promises a newcomer: the recipe starts though a port is taken, a killed
- * backend is not noticed, and all of it ends.
+ * Tests the {@code make run} demo: it starts even if a default port is in use, no request fails
+ * when a backend is killed, and all of its processes exit when it is stopped.
  */
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
@@ -52,12 +52,12 @@ final class MakeRunIT {
             front = awaitPort(run, output, FRONT);
             assertThat(awaitPort(run, output, API)).isNotEqualTo(8500);
             assertThat(Files.readString(output))
-                    .as("holds the port: %s", holder.isBound())
+                    .as("port is held by this test: %s", holder.isBound())
                     .contains("port 8500 is in use");
         }
         List<ProcessHandle> children = run.descendants().toList();
         assertThat(children)
-                .as("agent, companion, HAProxy, three backends")
+                .as("agent, registry-haproxy, HAProxy and three backends")
                 .hasSizeGreaterThanOrEqualTo(6);
         try (var load = new SteadyLoad(front, RATE)) {
             await().atMost(60, SECONDS).until(() -> load.hasSeen("Hello from backend 2\n", 0));
@@ -67,7 +67,7 @@ final class MakeRunIT {
                     .until(() -> Files.readString(output).contains("backend-2 has exited"));
             await().pollDelay(1, SECONDS).until(() -> true);
             assertThat(load.hasSeen("Hello from backend 2\n", killed + 1_000_000_000L))
-                    .as("dead after a second")
+                    .as("killed backend still responds after a second")
                     .isFalse();
 
             long restarted = System.nanoTime();
@@ -80,16 +80,17 @@ final class MakeRunIT {
             long backMillis = (System.nanoTime() - restarted) / 1_000_000;
             load.stop();
             System.out.printf(
-                    "make run: backend killed at %d requests/s: %d of %d requests failed, back after %d ms%n",
+                    "make run: backend killed at %d requests/s: %d of %d requests failed, "
+                            + "recovered after %d ms%n",
                     RATE, load.failures().size(), load.sent(), backMillis);
             assertThat(load.failures()).as(logs()).isEmpty();
         }
         run.destroy();
-        assertThat(run.waitFor(20, SECONDS)).as("ends").isTrue();
-        assertThat(children).as("nothing is left").noneMatch(ProcessHandle::isAlive);
+        assertThat(run.waitFor(20, SECONDS)).as("demo exited").isTrue();
+        assertThat(children).as("child processes after shutdown").noneMatch(ProcessHandle::isAlive);
     }
 
-    /** The port itself, unless some other program has it already. */
+    /** Binds port 8500, or returns an unbound socket if another process already uses that port. */
     private static ServerSocket holdApiPort() throws IOException {
         try {
             return new ServerSocket(8500, 1, InetAddress.getLoopbackAddress());
@@ -111,7 +112,8 @@ final class MakeRunIT {
                 backends.add(ProcessHandle.of(pid("backend-" + number)).orElseThrow());
             }
             backends.forEach(ProcessHandle::destroyForcibly);
-            // Until it has ended, a killed process accepts connections that nobody will answer.
+            // Until a killed process has exited, its socket accepts connections that never get a
+            // response.
             await().until(() -> backends.stream().noneMatch(ProcessHandle::isAlive));
             int underWay = load.sent();
             await().atMost(60, SECONDS)
@@ -120,12 +122,12 @@ final class MakeRunIT {
             assertThat(load.failuresAfter(underWay)).as(logs()).isEmpty();
         }
         run.destroy();
-        assertThat(run.waitFor(20, SECONDS)).as("ends").isTrue();
+        assertThat(run.waitFor(20, SECONDS)).as("demo exited").isTrue();
     }
 
     private Process run(Path output, String sites) throws IOException {
         assertThat(Launcher.home())
-                .as("make run starts this distribution")
+                .as("distribution that make run starts")
                 .isEqualTo(ROOT.resolve("target/registry"));
         var builder =
                 new ProcessBuilder("dev/run.sh")

@@ -15,9 +15,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs each command of docs/guides/migrate-from-consul.md, in its order, on one server that starts
- * on the data directory of a real Consul. What {@code consul} and {@code systemctl} would do is
- * done here: there is no Consul at hand.
+ * Runs the commands of docs/guides/migrate-from-consul.md in order, on a single server that starts
+ * with the data directory of a real Consul. The {@code consul} and {@code systemctl} commands are
+ * simulated.
  */
 final class MigrationIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
@@ -100,13 +100,13 @@ final class MigrationIT {
             case String other when other.matches("(truncate|chown) .*") ->
                     assertThat(Launcher.run(words, Map.of(), "").all()).isEmpty();
             default -> {
-                assertThat(words.getFirst()).as("%s is known here", words).isEqualTo("registry");
+                assertThat(words.getFirst()).as("command of %s", words).isEqualTo("registry");
                 assertThat(registry(agent, words.subList(1, words.size()))).isNotBlank();
             }
         }
     }
 
-    /** What the command prints. */
+    /** Runs a {@code registry} command, asserts that it succeeds, and returns its output. */
     private String registry(AgentProcess agent, List<String> words) {
         List<String> command = new ArrayList<>(List.of(Launcher.registry().toString()));
         words.forEach(

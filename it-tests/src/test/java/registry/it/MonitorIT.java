@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** {@code registry monitor}: another terminal sees what the agent logs. */
+/** Tests that {@code registry monitor} streams the agent's log. */
 @Timeout(120)
 final class MonitorIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -28,7 +28,10 @@ final class MonitorIT {
                 .start();
     }
 
-    /** Registers the same service until a line that holds {@code text} comes. */
+    /**
+     * Reloads the agent repeatedly until the monitor prints a line that contains {@code text}, and
+     * returns that line.
+     */
     private static String awaitLine(AgentProcess agent, BufferedReader lines, String text)
             throws IOException {
         var worker =
@@ -51,7 +54,7 @@ final class MonitorIT {
         } finally {
             worker.interrupt();
         }
-        throw new AssertionError("the monitor has ended");
+        throw new AssertionError("monitor exited before printing the expected line");
     }
 
     @Test

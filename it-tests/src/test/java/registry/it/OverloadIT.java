@@ -26,11 +26,14 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
-/** Clients that want more memory than an agent has do not end it, and do not hold others up. */
+/**
+ * Tests that clients whose requests exceed the agent's memory or file descriptors neither crash the
+ * agent nor block other clients.
+ */
 final class OverloadIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** Of 530 KB each, as JSON. */
+    /** The number of keys in the tree. Each takes about 530 KB as JSON. */
     private static final int KEYS = 40;
 
     private static final Executor THREADS = Executors.newVirtualThreadPerTaskExecutor();
@@ -58,7 +61,10 @@ final class OverloadIT {
         server.close();
     }
 
-    /** Seen: 30 readers of 10 MB, or one of 98 MB, ended a server, and then the next one. */
+    /**
+     * Regression test: 30 readers of 10 MB each, or one reader of 98 MB, crashed one server after
+     * another.
+     */
     @Test
     void manyReadLargeTreesWhileOthersWrite() throws Exception {
         plantTree();
@@ -97,7 +103,8 @@ final class OverloadIT {
     }
 
     /**
-     * Bytes of the whole tree; an answer that is cut off fails. One address may have few at once.
+     * Downloads the whole tree and returns its size in bytes. Fails if the response is truncated.
+     * Retries on 503, because concurrent large reads are limited per client address.
      */
     private static long size(AgentProcess agent) {
         var size = new AtomicLong();
@@ -130,7 +137,7 @@ final class OverloadIT {
         assertThat(client.isAlive()).as(client::logTail).isTrue();
     }
 
-    /** Seen: the database could not open its next file, and the server ended. */
+    /** Regression test: the server exited because the database ran out of file descriptors. */
     @Test
     void clientsLeaveFilesToTheDatabase() throws Exception {
         var few = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
@@ -149,7 +156,8 @@ final class OverloadIT {
                 int httpOrServer = ports[idle.size() % 2 * 3];
                 idle.add(new Socket(InetAddress.getLoopbackAddress(), httpOrServer));
             }
-            // Each may cost the same address its oldest connection, so the writer's comes last.
+            // Each new connection may evict the oldest one from the same address, so the writer
+            // connects last.
             for (int n = 0; n < 20; n++) {
                 assertThat(writer.send(put, HttpResponse.BodyHandlers.ofString()).body())
                         .isEqualTo("true");

@@ -17,14 +17,14 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
 /**
- * Anonymous requests with ever new long names must not accumulate in an agent or a server. Each
- * flood sends more data than fits in the heap.
+ * Tests that long, unique names in anonymous requests do not accumulate in the memory of a client
+ * agent or server. Each flood sends more data than fits in the heap.
  */
 final class OversizedRequestsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String ROOT = "root";
 
-    /** Makes Java store a string with two bytes per character. */
+    /** A character that makes Java store a string with two bytes per character. */
     private static final String WIDE = "\u0100";
 
     private static AgentProcess server;

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The machine loses its power: only synced bytes survive, and with them everything that was
- * acknowledged.
+ * Tests that every acknowledged write survives a power loss, which discards all data that was not
+ * fsynced.
  */
 final class PowerLossIT {
     private static final int DISK_MEBIBYTES = 512;
@@ -37,7 +37,7 @@ final class PowerLossIT {
         }
     }
 
-    /** The method itself has teeth. */
+    /** Verifies that the simulation really discards data that was not fsynced. */
     @Test
     void onlySyncedBytesSurviveACut() throws Exception {
         try (CrashableDisk disk = openDisk(16)) {
@@ -53,10 +53,13 @@ final class PowerLossIT {
     }
 
     /**
-     * @param beforeReady cuts at a random moment of the first second after exec, each on a new disk
-     * @param firstWrites cuts as soon as the first writes of a new node are acknowledged, each on a
-     *     new disk
-     * @param underLoad cuts of one node under load, one after the other
+     * Simulates power losses in three phases of a node's life.
+     *
+     * @param beforeReady the number of power losses at a random time in the first second after the
+     *     process starts, each on a new disk
+     * @param firstWrites the number of power losses right after a new node's first writes, each on
+     *     a new disk
+     * @param underLoad the number of consecutive power losses of one node under load
      */
     private static void cutThePower(int round, int beforeReady, int firstWrites, int underLoad)
             throws Exception {
@@ -89,21 +92,22 @@ final class PowerLossIT {
                         seed,
                         (agent, load) -> load.awaitMore(200 + random.nextInt(400)));
         System.out.printf(
-                "power loss: %d cuts, %d of them in a node's first second, %d acknowledged, 0 lost, seed %d%n",
+                "power loss: %d losses, %d of them on a new node, %d writes "
+                        + "acknowledged, 0 lost, seed %d%n",
                 beforeReady + firstWrites + underLoad,
                 beforeReady + firstWrites,
                 acknowledged,
                 seed);
     }
 
-    /** Waits for the moment at which the power is to be cut. */
+    /** A condition that determines when to cut the power. */
     private interface Moment {
         void await(AgentProcess agent, RegistrationLoad load) throws Exception;
     }
 
     /**
-     * A new node on a new disk, written to from its first moment, cut {@code cuts} times; gives the
-     * acknowledged writes.
+     * Starts a node on a new disk, writes to it continuously, and cuts the power {@code cuts}
+     * times. Returns the number of acknowledged writes.
      */
     private static int onNewDisk(int cuts, long seed, Moment moment) throws Exception {
         try (CrashableDisk disk = openDisk(DISK_MEBIBYTES);
@@ -119,11 +123,11 @@ final class PowerLossIT {
                 agent.restart();
                 assertThat(load.missing())
                         .as(
-                                "acknowledged and lost by cut %d, seed %d\n%s",
+                                "acknowledged writes missing after power loss %d, seed %d\n%s",
                                 cut, seed, agent.logTail())
                         .isEmpty();
                 assertThat(agent.log())
-                        .as("what it keeps besides, after cut %d, seed %d", cut, seed)
+                        .as("agent log after power loss %d, seed %d", cut, seed)
                         .doesNotContain("not readable");
             }
             agent.kill();
@@ -136,9 +140,10 @@ final class PowerLossIT {
             return CrashableDisk.ofMebibytes(mebibytes);
         } catch (IOException e) {
             if (Sandbox.isRequired()) {
-                throw new AssertionError("root on a build server must be able to mount a disk", e);
+                throw new AssertionError(
+                        "failed to mount a disk, which is required when running as root in CI", e);
             }
-            return Assumptions.abort("no power can be cut here: " + e.getMessage());
+            return Assumptions.abort("cannot simulate power loss on this host: " + e.getMessage());
         }
     }
 }

@@ -15,8 +15,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Random calls are answered as Consul answers them, and change the same. The Consul is that of
- * {@code dev/consul.sh}.
+ * Sends the same random calls to this agent and to a real Consul, and compares the responses and
+ * the resulting state. {@code dev/consul.sh} provides the Consul binary.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class RandomCallsIT {
@@ -25,7 +25,7 @@ final class RandomCallsIT {
     @BeforeAll
     static void findConsul() {
         Launcher.Result found = Launcher.run(List.of("sh", "../dev/consul.sh"), Map.of(), "");
-        assumeTrue(found.exit() == 0, "no Consul to compare with: " + found.err());
+        assumeTrue(found.exit() == 0, "Consul binary is not available: " + found.err());
         consul = found.out().strip();
     }
 
@@ -39,7 +39,7 @@ final class RandomCallsIT {
         compare(folder, "--count", "80", "--minutes", "0.3", "--seed", "1001", "--client");
     }
 
-    /** What is found here joins {@code sequences.txt}, in the form in which it is printed. */
+    /** Add any failing sequence that this test prints to {@code sequences.txt}, unchanged. */
     @Tag("soak")
     @Test
     void withNewSeeds(@TempDir Path folder) throws Exception {

@@ -11,17 +11,14 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.util.zip.GZIPInputStream;
 
-/**
- * Sends bytes as they are, on a connection of their own, and reads what comes back until the other
- * side closes.
- */
+/** An HTTP client that sends raw bytes on a new connection and reads until the server closes it. */
 final class RawHttp {
     private final int port;
     private final int patienceMillis;
 
     /**
-     * What came back: status 0 when the connection was closed without an answer, -1 when nothing
-     * happened in time.
+     * A response. The status is {@link #NONE} if the connection was closed without an HTTP
+     * response, and {@link #HANG} after a timeout.
      */
     record Answer(int status, String head, String body) {
         static final int NONE = 0;
@@ -43,8 +40,10 @@ final class RawHttp {
     }
 
     /**
-     * @param endOfInput whether to tell the other side that nothing more comes, as a client does
-     *     that gives up half-way
+     * Sends a request and blocks until the connection is closed or the timeout expires.
+     *
+     * @param endOfInput whether to half-close the connection after sending, like a client that
+     *     aborts its request
      */
     Answer send(byte[] request, boolean endOfInput) {
         long deadline = System.nanoTime() + patienceMillis * 1_000_000L;
@@ -59,8 +58,8 @@ final class RawHttp {
                     socket.shutdownOutput();
                 }
             } catch (IOException refused) {
-                // The answer to an oversize request may come, and the connection end, before all of
-                // it is sent.
+                // The server may respond to an oversized request and disconnect before it has been
+                // sent completely.
             }
             var buffer = new byte[65_536];
             while (true) {

@@ -16,9 +16,10 @@ import org.awaitility.Awaitility;
 import registry.common.client.RegistryClient;
 
 /**
- * Writes as fast as the agent answers, from several threads, and remembers what was acknowledged:
- * catalogue registrations, local service registrations and keys, a third each. Every thread is the
- * only writer of its names, so that a value older than the last acknowledged one is a loss too.
+ * A load generator that writes from several threads as fast as the agent responds, and records the
+ * acknowledged writes. It writes catalog registrations, agent service registrations and KV entries
+ * in equal parts. Each name has a single writer, so a value older than the last acknowledged one
+ * also counts as a lost write.
  */
 final class RegistrationLoad implements AutoCloseable {
     private static final int THREADS = 12;
@@ -26,7 +27,10 @@ final class RegistrationLoad implements AutoCloseable {
     private static final Duration PAUSE = Duration.ofMillis(5);
     private static final Duration PATIENCE = Duration.ofSeconds(20);
 
-    /** Names per thread: each gets its next number again and again, as re-registrations do. */
+    /**
+     * The number of names per thread. Each name is overwritten repeatedly with increasing numbers,
+     * like a re-registration.
+     */
     private static final int NAMES = 60;
 
     private static final String CATALOG =
@@ -37,7 +41,7 @@ final class RegistrationLoad implements AutoCloseable {
     private final AgentProcess agent;
     private final AtomicInteger acknowledged = new AtomicInteger();
 
-    /** Last acknowledged number by "kind/name". */
+    /** The last acknowledged number, by "kind/name". */
     private final Map<String, Integer> last = new ConcurrentHashMap<>();
 
     private final List<Thread> threads = new ArrayList<>();
@@ -56,7 +60,10 @@ final class RegistrationLoad implements AutoCloseable {
         }
     }
 
-    /** Ends all writers; their last write may or may not have been acknowledged. */
+    /**
+     * Stops all writers and waits for them. Their last writes may or may not have been
+     * acknowledged.
+     */
     void stop() throws InterruptedException {
         running = false;
         for (Thread thread : threads) {
@@ -69,7 +76,7 @@ final class RegistrationLoad implements AutoCloseable {
         return acknowledged.get();
     }
 
-    /** Waits for {@code count} acknowledgements from now on. */
+    /** Waits until {@code count} more writes have been acknowledged. */
     void awaitMore(int count) {
         int until = acknowledged.get() + count;
         Awaitility.await()
@@ -80,8 +87,8 @@ final class RegistrationLoad implements AutoCloseable {
     }
 
     /**
-     * What was acknowledged and is not to be read any more, in words; not all of it when it is
-     * much.
+     * Returns descriptions of the acknowledged writes that have been lost, truncated to {@link
+     * #MAX_REPORTED_LOSSES} entries and a total.
      */
     List<String> missing() throws IOException, InterruptedException {
         var missing = new ArrayList<String>();
@@ -96,11 +103,14 @@ final class RegistrationLoad implements AutoCloseable {
             return missing;
         }
         var some = new ArrayList<>(missing.subList(0, SHOWN));
-        some.add("... " + missing.size() + " of " + last.size() + " in all");
+        some.add("... " + missing.size() + " of " + last.size() + " in total");
         return some;
     }
 
-    /** Numbers as the agent shows them now; a local service must be in the catalogue too. */
+    /**
+     * Returns the currently stored numbers. A local service counts only if it is also in the
+     * catalog.
+     */
     private Map<String, Integer> present() throws IOException, InterruptedException {
         var present = new ConcurrentHashMap<String, Integer>();
         for (JsonNode pair : read("/v1/kv/load/?recurse")) {
@@ -131,14 +141,14 @@ final class RegistrationLoad implements AutoCloseable {
         return answer.status() == 404 ? JSON.createArrayNode() : JSON.readTree(answer.body());
     }
 
-    /** One thread's writes until it is stopped; while nobody listens it tries again. */
+    /** Runs one writer until it is stopped, continuing after connection errors. */
     private void write(int id) {
         try (var client = new RegistryClient(agent.client().agent(), null)) {
             while (running) {
                 try {
                     writeNext(client, id);
                 } catch (IOException gone) {
-                    // Not yet up, or killed: this write stays without an answer.
+                    // The agent is starting or was killed, so this write is not acknowledged.
                     LockSupport.parkNanos(PAUSE.toNanos());
                 }
             }

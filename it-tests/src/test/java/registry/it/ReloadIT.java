@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Files of consul.d are read again: what did not change is not touched, and a bad file changes
- * nothing.
+ * Tests reloading the configuration directory. Unchanged definitions are not rewritten, and an
+ * invalid file leaves the running configuration unchanged.
  */
 final class ReloadIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -64,7 +64,7 @@ final class ReloadIT {
         assertThat(checkIndex("web-ttl")).isEqualTo(check);
         assertThat(check("web-ttl").path("Status").asText()).isEqualTo("passing");
         assertThat(instance("by-api").path("ServicePort").asInt())
-                .as("services of the API stay")
+                .as("service registered through the API")
                 .isEqualTo(3);
 
         Files.delete(consulD.resolve("new.json"));
@@ -134,7 +134,9 @@ final class ReloadIT {
         assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     }
 
-    /** The only instance of a service in the catalogue; missing when there is none. */
+    /**
+     * Returns the only instance of a service in the catalog, or a missing node if there is none.
+     */
     private JsonNode instance(String service) throws Exception {
         return get("/v1/catalog/service/" + service).path(0);
     }

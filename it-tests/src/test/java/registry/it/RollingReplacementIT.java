@@ -35,11 +35,12 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * Three servers, some client agents with an instance of {@code web} each, and HAProxy with its
- * companion, under steady requests. Everything is replaced, one thing after the other in a random
- * order, which {@code registry.seed} repeats. After each step the catalogue, DNS, HAProxy and the
- * judgement of the web page agree with what this test knows. No request may fail, since most
- * instances can answer at any time.
+ * Replaces the parts of a running cluster one at a time under steady load. The cluster has three
+ * servers, client agents with one instance of {@code web} each, and HAProxy managed by {@code
+ * registry-haproxy}. The order is random and can be reproduced with {@code registry.seed}.
+ *
+ * <p>After each step, the catalog, DNS, HAProxy and the health summary must match the expected
+ * state. No request may fail, because most instances are available at all times.
  */
 @ExtendWith(NodeLogs.class)
 final class RollingReplacementIT {
@@ -48,23 +49,31 @@ final class RollingReplacementIT {
     private static final int PER_SECOND = 20;
     private static final Path EARLIER = Launcher.home().resolveSibling("earlier/bin/registry");
 
-    /** The header and the only question: SRV records of web.service.consul. */
+    /** A DNS query for the SRV records of web.service.consul. */
     private static final byte[] QUESTION =
             "\0\1\1\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\41\0\1".getBytes(US_ASCII);
 
-    /** What is replaced. */
+    /** The kinds of replacement. */
     private enum Step {
-        /** Ends without leaving; another machine with another address takes its name. */
+        /**
+         * A server is killed without leaving, and a new host with a different address takes its
+         * name.
+         */
         SERVER,
-        /** The same, and its instance with it. */
+        /**
+         * A client agent and its service instance are replaced by a new host with the same name.
+         */
         CLIENT,
         CERTIFICATE,
         GOSSIP_KEY,
-        /** By those of an earlier step. */
+        /** The cluster state is restored from the snapshot of an earlier step. */
         DATA,
-        /** An agent of the earlier version ends, and one of this version takes its directory. */
+        /**
+         * An agent of the previous release is killed and restarted with this version on the same
+         * data directory.
+         */
         VERSION,
-        /** The clock of a machine, by one that is two hours ahead. */
+        /** A node's wall clock is set two hours ahead. */
         CLOCK
     }
 
@@ -77,7 +86,7 @@ final class RollingReplacementIT {
     private int machines;
     private String key = newKey();
 
-    /** A snapshot of an earlier step. */
+    /** The snapshot saved in an earlier step. */
     private byte[] data;
 
     @TempDir private Path folder;
@@ -103,10 +112,13 @@ final class RollingReplacementIT {
     }
 
     /**
-     * @param earlier how many client agents are of the earlier version, if it was built
+     * Starts the cluster, HAProxy and the load.
+     *
+     * @param previousReleaseClients the number of client agents that run the previous release, if
+     *     it has been built
      */
     private void start(Cluster.Builder plan, int earlier) throws Exception {
-        System.out.println("year: seed " + seed);
+        System.out.println("rolling replacement: seed " + seed);
         certificates = Certificates.in(folder);
         cluster =
                 plan.onLoopback()
@@ -140,7 +152,9 @@ final class RollingReplacementIT {
         save();
     }
 
-    /** The instance of a client agent, which answers with the name of its machine. */
+    /**
+     * Starts a new service instance for a client agent. The instance responds with the node's name.
+     */
     private void startInstance(Node client) throws IOException {
         HttpServer instance =
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -200,7 +214,8 @@ final class RollingReplacementIT {
             long began = System.nanoTime();
             replace(step);
             check(step.toString());
-            System.out.printf("year: %s %.1f s%n", step, (System.nanoTime() - began) / 1e9);
+            System.out.printf(
+                    "rolling replacement: %s %.1f s%n", step, (System.nanoTime() - began) / 1e9);
             if (random.nextInt(3) == 0) {
                 save();
             }
@@ -251,9 +266,9 @@ final class RollingReplacementIT {
     }
 
     /**
-     * That of these whose turn it is: one that is replaced three times in a minute "comes and goes"
-     * for the judgement. Only the name stays, and the address of the HTTP API, by which this test
-     * reaches it.
+     * Replaces the least recently replaced of these nodes. Nodes take turns because the health
+     * summary reports a node as flapping if it is replaced three times in a minute. Only the node
+     * name and the HTTP API address, which this test uses, are kept.
      */
     private void replaceMachine(List<Node> nodes) throws IOException {
         Node node = turns.stream().filter(nodes::contains).findFirst().orElseThrow();
@@ -275,7 +290,10 @@ final class RollingReplacementIT {
         node.restart();
     }
 
-    /** Waits until everybody says what is true, and finds that no request has failed. */
+    /**
+     * Waits until the catalog, DNS, the health summary and HAProxy match the expected state, and
+     * asserts that no request has failed.
+     */
     private void check(String step) {
         long since = System.nanoTime();
         var ports = new TreeSet<Integer>();
@@ -303,7 +321,7 @@ final class RollingReplacementIT {
         return ports;
     }
 
-    /** How many instances DNS has. */
+    /** Returns the number of SRV records that the node returns for the service. */
     private static int recordsAt(Node node) throws IOException {
         try (var socket = new DatagramSocket()) {
             socket.setSoTimeout((int) ASK.toMillis());

@@ -19,19 +19,19 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * Three servers and a client agent of the last released version are replaced by this one, one after
- * the other, while a client writes. {@code dev/earlier.sh} builds that version.
+ * Upgrades three servers and a client agent from the previous release to this version, one at a
+ * time, while a client writes. {@code dev/earlier.sh} builds the previous release.
  */
 final class RollingUpgradeIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final Duration CALL = Duration.ofSeconds(15);
 
-    /** Between two writes: agents that start have the CPU for themselves. */
+    /** The delay between writes, which leaves CPU time for starting agents. */
     private static final Duration PACE = Duration.ofMillis(20);
 
     private static final Path EARLIER = Launcher.home().resolveSibling("earlier/bin/registry");
 
-    /** Writes 1, 2, 3 … to keys of their own, each through a client agent, until it is stopped. */
+    /** A background client that writes consecutively numbered keys until it is stopped. */
     private static final class Writer implements AutoCloseable {
         private final RegistryClient client;
         private final AtomicBoolean stopped = new AtomicBoolean();
@@ -54,14 +54,14 @@ final class RollingUpgradeIT {
                     }
                     Thread.sleep(PACE);
                 } catch (IOException noAnswer) {
-                    // It may have been written or not: nothing was acknowledged.
+                    // The outcome is unknown, so the write does not count as acknowledged.
                 } catch (InterruptedException e) {
                     return;
                 }
             }
         }
 
-        /** Returns when so many more writes were acknowledged. */
+        /** Waits until this many more writes have been acknowledged. */
         void awaitMore(int writes) {
             int target = count.get() + writes;
             await().atMost(PATIENCE).until(() -> count.get() >= target);
@@ -107,7 +107,7 @@ final class RollingUpgradeIT {
         return server.client().get("/v1/catalog/node/ext?stale", CALL).text();
     }
 
-    /** Makes the second server the leader. */
+    /** Transfers leadership to s2 and waits until it is the leader. */
     private static void lead(AgentProcess second) {
         await().atMost(PATIENCE)
                 .until(() -> {
@@ -127,7 +127,7 @@ final class RollingUpgradeIT {
 
     @Test
     void serversAreReplacedOneByOneUnderLoad() throws Exception {
-        assumeTrue(Files.exists(EARLIER), "no earlier version was built");
+        assumeTrue(Files.exists(EARLIER), "the previous release has not been built");
         int[] ports = Ports.free(5);
         List<String> join = List.of("127.0.0.1:" + ports[2]);
         var first =
@@ -169,7 +169,8 @@ final class RollingUpgradeIT {
                 writer.awaitMore(20);
                 written = writer.stop();
             }
-            // All states are equal: none moves its index alone when the node comes once more.
+            // Register the node again. All servers must hold the same state, so none may change
+            // its index alone.
             register(third, external);
             for (AgentProcess server : List.of(first, second, third)) {
                 await().atMost(PATIENCE)
@@ -198,10 +199,13 @@ final class RollingUpgradeIT {
                 .prepare();
     }
 
-    /** A server of the earlier version may refuse, but never answers for the wrong datacenter. */
+    /**
+     * A server of the previous release may reject a request, but must never return data from the
+     * wrong datacenter.
+     */
     @Test
     void anotherDatacenterMayBeOfTheEarlierVersion() throws Exception {
-        assumeTrue(Files.exists(EARLIER), "no earlier version was built");
+        assumeTrue(Files.exists(EARLIER), "the previous release has not been built");
         int[] ports = Ports.free(5);
         int[] far = Ports.free(5);
         AgentProcess.Builder client =

@@ -12,7 +12,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Servers save snapshots by themselves. */
+/** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
 final class SnapshotAgentIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -76,7 +76,7 @@ final class SnapshotAgentIT {
                                                 Map.of("path", dir.resolve("saved").toString())))
                         .start()) {
             awaitAnother(dir);
-            // The first by name is the one that saves them.
+            // The server whose name sorts first saves the snapshots.
             cluster.servers().getFirst().leave();
             awaitAnother(saved().getLast());
         }

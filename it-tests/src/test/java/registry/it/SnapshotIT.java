@@ -25,7 +25,7 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.os.DurableFiles;
 
-/** A saved state comes back, in the same cluster and in another, or nothing has happened. */
+/** Tests that snapshots are restored atomically, into the same cluster or a different one. */
 final class SnapshotIT {
     private static final Duration PATIENCE = Duration.ofSeconds(30);
     private static final int KEYS = 40;
@@ -43,7 +43,9 @@ final class SnapshotIT {
         return out.toByteArray();
     }
 
-    /** What doesn't compress, so that a restore is many pieces. */
+    /**
+     * Writes incompressible data generated from {@code seed}, so that a restore needs many chunks.
+     */
     private static void fill(AgentProcess agent, long seed) throws Exception {
         var random = new Random(seed);
         var value = new byte[VALUE_BYTES];
@@ -54,7 +56,9 @@ final class SnapshotIT {
         put(agent, "which", Long.toString(seed).getBytes(UTF_8));
     }
 
-    /** The seed of the one filling that all keys are of. */
+    /**
+     * Asserts that all keys were written by the same call to {@link #fill}, and returns its seed.
+     */
     private static long filling(AgentProcess agent) throws Exception {
         long seed = Long.parseLong(agent.client().get("/v1/kv/which?raw", PATIENCE).text());
         var random = new Random(seed);
@@ -62,7 +66,7 @@ final class SnapshotIT {
         for (int i = 0; i < KEYS; i++) {
             random.nextBytes(value);
             assertThat(agent.client().get("/v1/kv/many/" + i + "?raw", PATIENCE).body())
-                    .as("key %d of filling %d", i, seed)
+                    .as("key %d of data set %d", i, seed)
                     .isEqualTo(value);
         }
         return seed;
@@ -88,7 +92,8 @@ final class SnapshotIT {
     }
 
     /**
-     * Since the snapshot the machine of an agent was installed anew, and its service has failed.
+     * After the snapshot is taken, the client agent's host is reinstalled and its service becomes
+     * critical.
      */
     @Test
     void afterARestoreAnAgentsOwnWordCounts() throws Exception {
@@ -128,7 +133,10 @@ final class SnapshotIT {
         return agent.client().get(path, PATIENCE).text().strip();
     }
 
-    /** The data directory was made by a package, and a stranger waits for the saved file. */
+    /**
+     * The data directory is world-readable, as a package may create it, and another user has
+     * planted symlinks to capture the snapshot.
+     */
     @Test
     void otherUsersReadNoSecret() throws Exception {
         Path data = Files.createDirectories(dir.resolve("data"));
@@ -152,7 +160,7 @@ final class SnapshotIT {
             }
             assertThat(trap).isEmptyFile();
             assertThat(openTo(data))
-                    .as("what other users can read")
+                    .as("files readable by other users")
                     .allSatisfy(each ->
                             assertThat(Files.readString(each, ISO_8859_1))
                                     .doesNotContain("hunter2"));
@@ -160,7 +168,7 @@ final class SnapshotIT {
         }
     }
 
-    /** The files that every user of the machine can read, if he can enter the directory. */
+    /** Returns the files below a directory that any user can reach and read. */
     private static List<Path> openTo(Path directory) throws IOException {
         if (!Files.getPosixFilePermissions(directory).contains(OTHERS_EXECUTE)) {
             return List.of();
@@ -227,12 +235,13 @@ final class SnapshotIT {
                 assertThat(filling).as("seed %d", seed).isIn(1L, (long) round);
                 restored += filling == 1 ? 1 : 0;
             }
-            // What was left of them is no hindrance.
+            // Leftovers of the interrupted restores must not prevent another restore.
             assertThat(agent.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
             assertThat(agent.dataDir()).isDirectoryNotContaining("glob:**restore-*.snap");
             assertThat(filling(agent)).isEqualTo(1);
         }
-        System.out.printf("kill -9 in a restore: 2 kills, %d restored, seed %d%n", restored, seed);
+        System.out.printf(
+                "kill -9 during restore: 2 kills, %d restored, seed %d%n", restored, seed);
     }
 
     private static void restoreAndDie(RegistryClient client, Path file) {

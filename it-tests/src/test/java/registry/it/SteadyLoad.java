@@ -18,8 +18,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * GETs of one address at a steady rate, whatever becomes of the ones before. Every other one on a
- * connection of its own. Each has 5 s; none is repeated.
+ * An open-loop load generator that sends GET requests to one address at a fixed rate. Every second
+ * request uses a new connection. Requests time out after five seconds and are not retried.
  */
 final class SteadyLoad implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -38,7 +38,7 @@ final class SteadyLoad implements AutoCloseable {
     private final ConcurrentNavigableMap<Integer, String> failures = new ConcurrentSkipListMap<>();
     private final Queue<Seen> seen = new ConcurrentLinkedQueue<>();
 
-    /** A good answer: when it came, and its text. */
+    /** The arrival time and body of a successful response. */
     record Seen(long nanoTime, String text) {}
 
     SteadyLoad(int port, int perSecond) {
@@ -57,23 +57,26 @@ final class SteadyLoad implements AutoCloseable {
         return sent.get();
     }
 
-    /** What went wrong with requests, one text each. */
+    /** Returns a description of each failed request. */
     Collection<String> failures() {
         return failures.values();
     }
 
-    /** The same without the first requests, such as those under way when a backend was killed. */
+    /**
+     * Returns the failures, excluding those of the first {@code skipped} requests, such as the
+     * requests in flight when a backend was killed.
+     */
     Collection<String> failuresAfter(int first) {
         return failures.tailMap(first, false).values();
     }
 
-    /** Whether an answer with this text came after {@code nanoTime}. */
+    /** Returns whether a successful response with this body arrived after {@code nanoTime}. */
     boolean hasSeen(String text, long nanoTime) {
         return seen.stream()
                 .anyMatch(each -> each.text().equals(text) && each.nanoTime() - nanoTime > 0);
     }
 
-    /** Stops, and waits for the requests on their way. */
+    /** Stops sending and waits for the requests in flight. */
     void stop() {
         ticks.cancel(false);
         org.awaitility.Awaitility.await()

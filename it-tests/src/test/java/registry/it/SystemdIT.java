@@ -12,11 +12,14 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An agent as a service of systemd: what it tells systemd, and what its log keeps to itself. */
+/** Tests the notifications that an agent sends to systemd, and that its log contains no secrets. */
 final class SystemdIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** Writes each datagram as one line; the JDK has no such sockets. */
+    /**
+     * A script that prints each notification as one line. The JDK does not support Unix datagram
+     * sockets.
+     */
     private static final String LISTENER =
             """
             import socket, sys
@@ -83,7 +86,7 @@ final class SystemdIT {
                                     .hasSizeGreaterThanOrEqualTo(2));
 
             agent.signal("TERM");
-            assertThat(agent.awaitExit(PATIENCE)).as("a stopped unit has not failed").isZero();
+            assertThat(agent.awaitExit(PATIENCE)).as("exit code after SIGTERM").isZero();
             await().atMost(PATIENCE)
                     .untilAsserted(() -> assertThat(heard).content().contains("STOPPING=1\n"));
             assertThat(folder.resolve("logs/consul.log"))
@@ -101,7 +104,9 @@ final class SystemdIT {
                 .isEmpty();
     }
 
-    /** A service whose check and watch hold secrets, and fail. */
+    /**
+     * Returns a service and a watch whose definitions contain secrets and whose HTTP requests fail.
+     */
     private static String definitions(String port) throws IOException {
         return """
         {"service": {"name": "web", "token": "SECRET", "checks": [{

@@ -34,9 +34,10 @@ import org.junit.jupiter.api.Test;
 import registry.common.util.ByteArrays;
 
 /**
- * Clients without rights do all that they can, for minutes. Meanwhile one with a token has 99 of
- * 100 answers at most a second later, and all of them at most three seconds later, than at an agent
- * that they leave alone. Afterwards the agents hold as much memory as before.
+ * Attacks the HTTP, DNS, gossip and RPC ports with unauthenticated clients for several minutes.
+ * Compared with an agent that is not attacked, the latency of a legitimate client may increase by
+ * less than one second at the 99th percentile and less than three seconds at the maximum.
+ * Afterward, each agent's resident memory must have grown by less than 32 MiB.
  */
 @Tag("soak")
 final class UnauthenticatedLoadIT {
@@ -46,32 +47,35 @@ final class UnauthenticatedLoadIT {
     private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * Strangers share the CPUs with the agents: together they open 500 connections a second at
-     * most, and begin with 20 MB a second.
+     * The minimum interval between new connections. The attackers share the CPUs with the agents,
+     * so together they are limited to 500 connections and 20 MB of initial data per second.
      */
     private static final long OPEN_NANOS = 2_000_000;
 
     private static final long BYTE_NANOS = 50;
     private static final int MIB = 1 << 20;
 
-    /** ConnectionLimiter of the ports in what {@link AgentProcess.Builder#ports} takes. */
+    /**
+     * The index of the HTTP port in the array that {@link AgentProcess.Builder#ports} takes. The
+     * next three constants index the same array.
+     */
     private static final int HTTP = 0;
 
     private static final int DNS = 1;
     private static final int GOSSIP = 2;
     private static final int SERVER = 3;
 
-    /** A question for the address of {@code slow.example}. */
+    /** A DNS query for the A record of {@code slow.example}. */
     private static final byte[] OUTSIDE =
             "\0\1\1\0\0\1\0\0\0\0\0\0\4slow\7example\0\0\1\0\1".getBytes(ISO_8859_1);
 
     private static final int LABEL = 13;
 
     /**
-     * Connections of one address that begin in some way, then send a byte a second. Each is opened
-     * again when it ends.
+     * An attack from one address. Each connection sends a prefix and then one byte per second, and
+     * is reopened when it is closed.
      *
-     * @param beginning of the connection with a number
+     * @param prefix returns the first bytes to send, given the connection's number
      */
     private record Kind(int port, int connections, IntFunction<byte[]> beginning) {
         Kind(int port, int connections, byte[] beginning) {
@@ -102,10 +106,10 @@ final class UnauthenticatedLoadIT {
 
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
 
-    /** How long each answer of an agent took, in milliseconds. */
+    /** The response latencies in milliseconds, by agent address. */
     private final Map<String, Queue<Long>> times = new ConcurrentSkipListMap<>();
 
-    /** When the next connection may begin. */
+    /** The earliest {@link System#nanoTime} at which the next connection may be opened. */
     private final AtomicLong turn = new AtomicLong(System.nanoTime());
 
     private volatile boolean over;
@@ -126,7 +130,10 @@ final class UnauthenticatedLoadIT {
         return Arrays.copyOf(beginning, beginning.length + more);
     }
 
-    /** A DNS message with thousands of names, each of which points to the one before it. */
+    /**
+     * Returns a DNS message with thousands of names, each a compression pointer to the previous
+     * one.
+     */
     private static byte[] chainOfNames() {
         int names = 2_700;
         var message = ByteBuffer.allocate(2 + 19 + 6 * names);
@@ -139,7 +146,9 @@ final class UnauthenticatedLoadIT {
         return message.array();
     }
 
-    /** Of a member of its own, which announces a message. */
+    /**
+     * Returns a gossip handshake with a unique member address, followed by the length of a message.
+     */
     private static byte[] greeting(int number, int length) {
         return ByteBuffer.allocate(19)
                 .put("bela)G\0\7\4".getBytes(ISO_8859_1))
@@ -149,7 +158,10 @@ final class UnauthenticatedLoadIT {
                 .array();
     }
 
-    /** The handshake of an agent, and a call whose body has this length. */
+    /**
+     * Returns a client agent's RPC handshake and the header of a request whose body has this
+     * length.
+     */
     private static byte[] frame(int length) {
         byte[] handshake =
                 ByteArrays.of(0x52475354, (byte) 1, (byte) 2, "", "stranger", "", (byte) 0);
@@ -178,7 +190,7 @@ final class UnauthenticatedLoadIT {
                                 .with("retry_join", List.of("127.0.0.1:" + ports[GOSSIP]))
                                 .start()) {
             var agents = Map.of(server, ports, client, clientPorts, calm, calmPorts);
-            // Code and buffers that are there for good are no leak.
+            // Warm up first, so that compiled code and permanent buffers do not count as a leak.
             disturb(agents, calm, Soak.LENGTH.dividedBy(10));
             times.clear();
             long serverBefore = FuzzIT.residentAfterCollection(server);
@@ -186,7 +198,7 @@ final class UnauthenticatedLoadIT {
             disturb(agents, calm, Soak.LENGTH);
             for (AgentProcess agent : List.of(calm, server, client)) {
                 System.out.printf(
-                        "strangers: %s: %d answers, in ms: half %d, 99 %% %d, slowest %d%n",
+                        "unauthenticated load: %s: %d responses, latency in ms: p50 %d, p99 %d, max %d%n",
                         agent.http(),
                         times.get(agent.http()).size(),
                         within(agent, 50),
@@ -215,7 +227,9 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * @param calm is asked by the good client only
+     * Runs the attacks and measures the latency of legitimate requests for the given duration.
+     *
+     * @param baseline the agent that receives only legitimate requests
      */
     private void disturb(Map<AgentProcess, int[]> agents, AgentProcess calm, Duration time)
             throws Exception {
@@ -250,7 +264,7 @@ final class UnauthenticatedLoadIT {
             } finally {
                 over = true;
                 threads.shutdown();
-                do { // some are only now about to connect
+                do { // Repeat, because some threads may be just about to connect.
                     for (Socket socket : open) {
                         socket.close();
                     }
@@ -276,7 +290,7 @@ final class UnauthenticatedLoadIT {
                     socket.getOutputStream().write('x');
                 }
             } catch (IOException e) {
-                // Cut off, as it should be.
+                // The agent closed the connection, as expected.
             } finally {
                 open.remove(socket);
             }
@@ -293,7 +307,7 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    /** Reads for a second, or until the other end closes. */
+    /** Reads for up to a second and returns whether the connection is still open. */
     private static boolean isOpen(Socket socket) throws IOException {
         try {
             return socket.getInputStream().read(new byte[8192]) >= 0;
@@ -302,7 +316,10 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    /** Half of the questions are the same. Nobody answers them. */
+    /**
+     * Floods the agent with recursive DNS queries, half of them identical. The recursor never
+     * responds.
+     */
     private void askForOthers(int port) {
         try (var socket = new DatagramSocket()) {
             byte[] question = OUTSIDE.clone();
@@ -352,7 +369,7 @@ final class UnauthenticatedLoadIT {
         times.computeIfAbsent(agent, _ -> new ConcurrentLinkedQueue<>()).add(millis);
     }
 
-    /** Within which an agent has given so many percent of its answers. */
+    /** Returns a percentile of the agent's response latency in milliseconds. */
     private long within(AgentProcess agent, int percent) {
         List<Long> sorted = times.get(agent.http()).stream().sorted().toList();
         return sorted.get((sorted.size() - 1) * percent / 100);

@@ -21,7 +21,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * {@code registry watch}: prints once, or starts a command for the first result and each change.
+ * Tests {@code registry watch}, which either prints one result or runs a handler for the first
+ * result and every change.
  */
 @ExtendWith(SharedAgentExtension.class)
 final class WatchIT {
@@ -60,7 +61,7 @@ final class WatchIT {
         if (!expected.equals("ServerPort")) {
             assertThat(result.out()).contains(expected);
         }
-        assertThat(result.out()).as("indented by four").contains("\n    ").endsWith("\n");
+        assertThat(result.out()).as("indented by four spaces").contains("\n    ").endsWith("\n");
     }
 
     @Test

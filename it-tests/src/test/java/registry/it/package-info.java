@@ -1,4 +1,4 @@
-/** Black-box tests: each starts the packaged launcher as real processes. */
+/** Black-box tests that run the packaged distribution as real processes. */
 @NullMarked
 package registry.it;
 

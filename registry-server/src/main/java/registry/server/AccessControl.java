@@ -67,8 +67,8 @@ final class AccessControl implements AclFilter {
         try {
             return tokens.resolve(state, credential.secret());
         } catch (ApiException e) {
-            // A new token may not have arrived here yet. The leader knows it, once it has made the
-            // tokens that always exist.
+            // A new token may not have been replicated here yet. Only a leader that has created
+            // the built-in tokens can say that a token does not exist.
             boolean complete = consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
             throw complete ? e : ApiException.noLeader();
         }
@@ -94,7 +94,7 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * For the object that a request names, the result depends only on the permissions. It therefore
+     * Decides from the permissions alone for the object that a request names, so that the result
      * does not reveal whether a hidden object exists.
      */
     @Override

@@ -48,7 +48,7 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /**
- * A server. It connects the state machine, consensus and the {@link Features}, and handles
+ * A server, which connects the state machine, consensus and the {@link Features}, and handles
  * requests.
  */
 public final class Server implements ServerClient, AutoCloseable {
@@ -67,7 +67,7 @@ public final class Server implements ServerClient, AutoCloseable {
     private final RetryFence retryFence;
     private final boolean allowsAnonymous;
 
-    /** Wakes the leader tasks. */
+    /** The signal that wakes the leader tasks. */
     private final Semaphore signals = new Semaphore(0);
 
     /**
@@ -150,7 +150,10 @@ public final class Server implements ServerClient, AutoCloseable {
         }
     }
 
-    /** Wakes the leader tasks after a command that can make the catalog disagree with gossip. */
+    /**
+     * Wraps a proposer so that it wakes the leader tasks after a command that can make the catalog
+     * disagree with gossip.
+     */
     private Proposer waking(Proposer log) {
         return new Proposer() {
             @Override
@@ -199,7 +202,8 @@ public final class Server implements ServerClient, AutoCloseable {
         State state = store.current();
         ApiResponse response =
                 handlers.handle(state, access.resolve(state, request.credential()), request);
-        // Checked last, so that errors that need no leader, such as "ACL support disabled", win.
+        // Leadership is checked last, so that errors that need no leader, such as "ACL support
+        // disabled", take precedence.
         if (!consensus.isReadyLeader()) {
             throw ApiException.noLeader();
         }

@@ -1,4 +1,4 @@
-/** Wires and owns a server: what is replicated among the nodes that agree on the catalogue. */
+/** The server, which assembles the Raft state machine, its features and their endpoints. */
 @NullMarked
 package registry.server;
 

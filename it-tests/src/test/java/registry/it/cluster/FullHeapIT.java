@@ -52,7 +52,7 @@ final class FullHeapIT {
                 }
             }
             assertThat(refusal)
-                    .contains("no room for more data in the heap of server \"s2\"")
+                    .contains("not enough heap memory on server \"s2\"")
                     .contains("set REGISTRY_HEAP=192m there");
             assertThat(taken).hasSizeGreaterThan(20);
 
@@ -67,7 +67,7 @@ final class FullHeapIT {
             cluster.servers().forEach(Node::spawn);
             small.agent().awaitExit(SOON);
             assertThat(small.agent().log())
-                    .contains("the data needs more than the heap: set REGISTRY_HEAP=");
+                    .contains("the replicated state does not fit in the heap: set REGISTRY_HEAP=");
             small.agent().environment("REGISTRY_HEAP", "96m");
             small.restart();
             await().atMost(SOON)

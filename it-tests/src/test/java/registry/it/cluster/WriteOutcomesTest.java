@@ -34,7 +34,7 @@ final class WriteOutcomesTest {
             textBlock =
                     """
                     200 | {}                                            | APPLIED
-                    500 | the write was applied, but its answer is lost | APPLIED
+                    500 | the write was applied, but its response was lost | APPLIED
                     409 | rolled back                                   | REJECTED
                     503 | too many pending writes                       | REJECTED
                     500 | No cluster leader                             | REJECTED

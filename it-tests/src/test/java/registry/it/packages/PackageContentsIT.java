@@ -66,8 +66,10 @@ final class PackageContentsIT {
     }
 
     /**
-     * @param omitted the one path that is left out on purpose: the optional AOT cache for client
-     *     agents, and RocksDB's libraries, which registry-haproxy does not load
+     * Verifies that the package contains every path that its launcher scripts refer to.
+     *
+     * @param omitted the one path that is intentionally left out: the optional AOT cache for client
+     *     agents, or RocksDB's libraries, which registry-haproxy does not load
      */
     @ParameterizedTest
     @CsvSource({"registry, lib/client.aot", "registry-haproxy, lib/native"})

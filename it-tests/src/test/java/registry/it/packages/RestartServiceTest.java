@@ -14,7 +14,10 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
-/** The script that restarts the agent after an upgrade, with scripts in place of what it calls. */
+/**
+ * Tests the script that restarts the agent after a package upgrade. The commands that it calls are
+ * replaced by stubs.
+ */
 class RestartServiceTest {
     private static final Path SCRIPT =
             Path.of("../packages/agent/usr/lib/registry/bin/restart-service");
@@ -42,8 +45,11 @@ class RestartServiceTest {
     }
 
     /**
-     * @param status what the agent tells systemd
-     * @param registry the new program: asked for a key, then for the state of the servers
+     * Runs the restart script.
+     *
+     * @param status the status that the agent reports to systemd
+     * @param registry the stub for the new {@code registry} binary, which is called to generate a
+     *     key and then to read the Autopilot state
      */
     private Result run(String status, String registry) throws IOException {
         program(

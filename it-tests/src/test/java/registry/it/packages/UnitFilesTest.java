@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.Launcher;
 
-/** The units, read by systemd's own program where there is one. */
+/** Validates the systemd unit files with {@code systemd-analyze}, if it is installed. */
 class UnitFilesTest {
     @TempDir private Path folder;
 
@@ -21,14 +21,15 @@ class UnitFilesTest {
     @ValueSource(strings = {"registry", "registry-haproxy"})
     void systemdUnderstandsTheUnit(String name) throws IOException {
         Assumptions.assumeTrue(
-                Files.isExecutable(Path.of("/usr/bin/systemd-analyze")), "no systemd-analyze");
+                Files.isExecutable(Path.of("/usr/bin/systemd-analyze")),
+                "systemd-analyze is not installed");
         String text =
                 Files.readString(
                         Path.of(
                                 "../registry-haproxy/src/main/dist/etc/systemd",
                                 name + ".service"));
         Path unit = folder.resolve(name + ".service");
-        // The programs have to be there, and the user.
+        // Replace the executables with /bin/true, because systemd-analyze requires them to exist.
         Files.writeString(
                 unit,
                 text.replace("/opt/registry/bin", "/bin").replaceAll("/registry\\S* ", "/true "));

@@ -1,4 +1,4 @@
-/** What packages and container images bring beside the program. */
+/** Tests of the scripts and unit files in the packages and container images. */
 @NullMarked
 package registry.it.packages;
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.HostDefaults.HostAddress;
 
 class AddressTemplateTest {
-    /** A cloud server with a container bridge and a private network of its own. */
+    /** A cloud host with a container bridge, two private networks and a public interface. */
     private static final HostDefaults HOST =
             new HostDefaults(
                     "here",

@@ -19,8 +19,8 @@ import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
 
 /**
- * Whatever a file holds is either taken or refused with a message: nothing else comes out of the
- * loader.
+ * Fuzz tests for the configuration loader. Every input must either load or fail with a {@code
+ * ConfigException} that has a message.
  */
 class ConfigFuzzTest {
     private static final int FILES = 800;
@@ -78,7 +78,7 @@ class ConfigFuzzTest {
                 fail("seed " + seed + ": " + text, e);
             }
         }
-        assertThat(taken).as("seed %d: some are fine", seed).isPositive();
+        assertThat(taken).as("seed %d: at least one file is valid", seed).isPositive();
     }
 
     @Test

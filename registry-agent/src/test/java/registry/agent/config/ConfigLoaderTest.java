@@ -126,7 +126,7 @@ class ConfigLoaderTest {
                 .flags("{\"retry_join\": [\"c\"]}");
         AgentConfig config = sources.config();
         assertThat(config.gossip().retryJoin())
-                .as("those of flags first")
+                .as("addresses from flags come first")
                 .containsExactly("c", "a", "b");
         assertThat(config.node().meta())
                 .containsExactlyInAnyOrderEntriesOf(Map.of("x", "1", "y", "2"));
@@ -164,7 +164,9 @@ class ConfigLoaderTest {
         assertThat(sources.warnings())
                 .containsExactly(
                         "service \"WEB\" is defined in both a.json and b.json; the latter definition is used");
-        assertThat(sources.path("b.json").warnings()).as("a file read twice").hasSize(1);
+        assertThat(sources.path("b.json").warnings())
+                .as("reading a file twice adds no warning")
+                .hasSize(1);
     }
 
     @Test
@@ -498,7 +500,7 @@ class ConfigLoaderTest {
                 .isEqualTo(new AgentConfig.Ports(-1, -1, -1, 8301, 8301, 8300));
     }
 
-    /** Consul's documentation gives zero these meanings. */
+    /** Consul's documentation defines zero as "use the default" for these settings. */
     @Test
     void zeroStandsForSomeDefaults() throws ConfigException {
         AgentConfig config =
@@ -514,9 +516,9 @@ class ConfigLoaderTest {
         assertThat(config.http().limits().txnMaxReqLen()).isEqualTo(1048576);
     }
 
-    // Script checks and who may write their files
+    // Script checks and file permissions
 
-    /** Puppet's module writes each definition with mode 0664. */
+    /** The Puppet module for Consul writes each definition with mode 0664. */
     @ParameterizedTest
     @CsvSource({"rw-rw-r--, false", "rw-rw----, false", "rw-r---w-, true", "rw-rw-rw-, true"})
     void scriptsAreTakenFromFilesWhoeverMayWriteThem(String mode, boolean warned) throws Exception {
@@ -550,7 +552,7 @@ class ConfigLoaderTest {
                 .hasSize(1);
     }
 
-    // Start-up errors
+    // Startup errors
 
     @Test
     void startUpErrorsAreConsuls() throws IOException {
@@ -601,7 +603,7 @@ class ConfigLoaderTest {
         assertThat(sources.flags(flags).fault()).isEqualTo(fault);
     }
 
-    // Protection
+    // Security settings
 
     @Test
     void tlsOfTheServerPort() throws ConfigException {
@@ -613,7 +615,7 @@ class ConfigLoaderTest {
                         .rpcTls();
         assertThat(tls.isUsed()).isTrue();
         assertThat(tls.verifyIncoming()).isTrue();
-        assertThat(tls.verifyOutgoing()).as("follows from verify_server_hostname").isTrue();
+        assertThat(tls.verifyOutgoing()).as("implied by verify_server_hostname").isTrue();
         assertThat(tls.serverName()).isEqualTo("server.dc1.consul");
         assertThat(tls.ca()).hasToString("/ca");
     }
@@ -650,7 +652,10 @@ class ConfigLoaderTest {
                                 .formatted(reason));
     }
 
-    /** Seen: an agent that was told to deny everything started, and allowed everything. */
+    /**
+     * Regression test: an agent with a default policy of deny, but without ACLs enabled, started
+     * and allowed every request.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -706,14 +711,16 @@ class ConfigLoaderTest {
         assertThat(sources.file("f.json", file).warnings()).containsExactly("f.json: " + warning);
     }
 
-    /** What Consul's deployment guide tells to write on clients and servers. */
+    /** Uses the settings that Consul's deployment guide recommends for clients and servers. */
     @Test
     void autoEncryptNeedsNoCertificateOnClients() throws ConfigException {
         sources.file("a.json", "{\"ca_file\": \"/ca\", \"auto_encrypt\": {\"tls\": true}}");
         assertThat(sources.config().rpcTls().verifyOutgoing()).isTrue();
         assertThat(sources.warnings()).isEmpty();
         sources.file("verify.json", "{\"verify_incoming\": true}");
-        assertThat(sources.config().rpcTls().verifyOutgoing()).as("nobody comes in").isTrue();
+        assertThat(sources.config().rpcTls().verifyOutgoing())
+                .as("a client agent accepts no incoming RPC connections")
+                .isTrue();
         assertThat(sources.flags("{\"server\": true}").fault()).startsWith("verify_incoming set");
         assertThat(
                         new Sources(directory)
@@ -814,7 +821,10 @@ class ConfigLoaderTest {
                 .contains("HTTP on 10.0.0.7 accepts any client");
     }
 
-    /** As Consul before 0.7 wanted it, where the page was a directory. */
+    /**
+     * Covers {@code ui_dir}, which Consul required before 0.7, when the web UI was served from a
+     * directory.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"ui_dir = \"/opt/ui\"", "ui_config { dir = \"/ui\" }", "ui = true"})
     void theWebPageHasSeveralKeys(String file) throws ConfigException {
@@ -1004,7 +1014,10 @@ class ConfigLoaderTest {
         assertThat(config.gossip().retryJoin()).containsExactly("10.0.0.1", "10.9.0.1");
     }
 
-    /** Nodes on AWS, GCE and Azure have it; the line holds the account's key. */
+    /**
+     * Cloud auto-join is common on AWS, GCE and Azure. The entry can contain a secret key, which
+     * must not be logged.
+     */
     @Test
     void joiningThroughACloudIsLeftOutWithoutItsSecret() throws ConfigException {
         sources.file(

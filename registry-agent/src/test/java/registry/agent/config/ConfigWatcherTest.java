@@ -20,7 +20,7 @@ class ConfigWatcherTest {
     private final Semaphore changes = new Semaphore(0);
     @AutoClose private ConfigWatcher watcher;
 
-    /** As Kubernetes mounts a ConfigMap. */
+    /** Creates the symbolic links that Kubernetes uses to mount a ConfigMap. */
     @BeforeEach
     void mount() throws IOException {
         for (String version : List.of("..one", "..two")) {

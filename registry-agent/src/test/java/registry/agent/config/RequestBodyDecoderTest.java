@@ -22,7 +22,10 @@ import registry.api.Txn;
 import registry.api.Weights;
 import registry.api.compat.RequestBodyDecoder;
 
-/** Bodies are read as Go reads them, and refused in its words. */
+/**
+ * Tests that request bodies are decoded with the semantics of Go's JSON decoder, and that invalid
+ * bodies are rejected with a useful message.
+ */
 class RequestBodyDecoderTest {
     private static void assertRefused(ThrowingCallable read, String text) {
         var error = catchThrowableOfType(ApiException.class, read);
@@ -80,7 +83,7 @@ class RequestBodyDecoderTest {
         assertRefused(() -> txn(bytes(json)), text);
     }
 
-    /** Programs whose maps have values without a text send null. */
+    /** Some clients send null for map entries that have no value. */
     @Test
     void nullIsAnEmptyValueInMapsAndLists() {
         var service = service(bytes("{\"Name\":\"x\",\"Meta\":{\"a\":null},\"Tags\":[null]}"));
@@ -120,7 +123,8 @@ class RequestBodyDecoderTest {
     }
 
     /**
-     * Seen: an id of 18,000 characters came in with a service, and no URL could take it out again.
+     * Regression test: a check with an ID of 18,000 characters was registered as part of a service.
+     * It could not be deregistered, because the URL was too long.
      */
     @Test
     void idsOfChecksAreLimitedInsideAServiceToo() {
@@ -182,7 +186,7 @@ class RequestBodyDecoderTest {
                                 """));
         assertThat(registration.service().id()).isEqualTo("s");
         assertThat(registration.service().weights()).isEqualTo(Weights.DEFAULT);
-        // What the Go client writes when a program has set no weights.
+        // The Go client sends zero weights when the application has not set any.
         var unset = "{\"Node\":\"n\",\"Service\":{\"Weights\":{\"Passing\":0,\"Warning\":0}}}";
         assertThat(registration(bytes(unset)).service().weights()).isEqualTo(Weights.DEFAULT);
         assertThat(registration.checks().getLast().definition().interval())
@@ -190,8 +194,8 @@ class RequestBodyDecoderTest {
     }
 
     /**
-     * Seen: four bodies of 1.2 MB kept all CPUs busy for 20 s. Memory that is allocated tells how
-     * much work it is, also on a busy machine.
+     * Regression test: four bodies of 1.2 MB kept all CPUs busy for 20 seconds. The test measures
+     * allocated memory instead of time, so that it is reliable on a busy host.
      */
     @ParameterizedTest
     @CsvSource(
@@ -251,7 +255,7 @@ class RequestBodyDecoderTest {
             assertThat(e.kind()).isEqualTo(ApiException.Kind.BAD_REQUEST);
         }
         long allocated = threads.getCurrentThreadAllocatedBytes() - before;
-        assertThat(allocated >> 20).as("MB for a body of 1 MB").isLessThan(16);
+        assertThat(allocated >> 20).as("MB allocated for a body of 1 MB").isLessThan(16);
     }
 
     private static ServiceDefinition service(byte[] json) {

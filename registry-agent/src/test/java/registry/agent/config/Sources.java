@@ -16,8 +16,8 @@ import registry.api.json.Json;
 import registry.common.net.IpNetwork;
 
 /**
- * Files of a test and what a loader makes of them; paths in messages are relative to their
- * directory.
+ * Test fixture that writes configuration files and loads them. Paths in the returned messages are
+ * relative to the test directory.
  */
 final class Sources {
     private final Path directory;
@@ -33,7 +33,7 @@ final class Sources {
         flags.put("data_dir", directory.resolve("data").toString());
     }
 
-    /** Writes a file, mode 0600, and adds it to the sources. */
+    /** Writes a file with mode 0600 and adds it to the sources. */
     Sources file(String name, String text) {
         write(name, text);
         return path(name);
@@ -62,13 +62,13 @@ final class Sources {
         return this;
     }
 
-    /** Adds to the flags, in the form of a file. */
+    /** Adds command-line flags, given in the JSON format of a configuration file. */
     Sources flags(String json) {
         Settings.merge(flags, (ObjectNode) Json.tree(json.getBytes(StandardCharsets.UTF_8)));
         return this;
     }
 
-    /** Adds a text of {@code -hcl}. */
+    /** Adds an HCL fragment, as the {@code -hcl} flag does. */
     Sources fragment(String hcl) {
         fragments.add(hcl);
         return this;
@@ -90,7 +90,7 @@ final class Sources {
         return this;
     }
 
-    /** The host's addresses, on interfaces {@code eth0}, {@code eth1} and so on. */
+    /** Sets the host's addresses, on the interfaces {@code eth0}, {@code eth1} and so on. */
     Sources host(String... networks) {
         addresses =
                 IntStream.range(0, networks.length)
@@ -99,7 +99,7 @@ final class Sources {
         return this;
     }
 
-    /** An interface named {@code eth0} has a default route. */
+    /** Creates a host address. Only the interface {@code eth0} has a default route. */
     static HostAddress address(String name, String network) {
         IpNetwork parsed = IpNetwork.parse(network);
         return new HostAddress(name, parsed.address(), parsed.bits(), true, name.equals("eth0"));
@@ -114,19 +114,19 @@ final class Sources {
         return load().config();
     }
 
-    /** Warnings with paths relative to the directory. */
+    /** Loads the configuration and returns its warnings. */
     List<String> warnings() throws ConfigException {
         return load().warnings().stream().map(this::relative).toList();
     }
 
-    /** Why loading fails, likewise. */
+    /** Loads the configuration, which must fail, and returns the error message. */
     String fault() {
         try {
             load();
         } catch (ConfigException e) {
             return relative(String.valueOf(e.getMessage()));
         }
-        throw new AssertionError("loads");
+        throw new AssertionError("expected the configuration to be rejected");
     }
 
     private String relative(String text) {

@@ -21,8 +21,8 @@ final class RegistryClientTest {
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
     /**
-     * The JDK sent a PUT a second time, unasked, when the connection ended before its answer: a
-     * swap that had been done was done again and refused.
+     * Regression test: the JDK's client silently retried a PUT when the connection closed before
+     * the response. A check-and-set that had succeeded was repeated and reported as failed.
      */
     @Test
     void aWriteWhoseConnectionEndsWithoutAWordIsNotSentAgain() throws Exception {
@@ -40,7 +40,7 @@ final class RegistryClientTest {
         }
     }
 
-    /** Whoever chooses a path or a token must not send requests of their own. */
+    /** A caller that controls a path or a token must not be able to inject headers or requests. */
     @Test
     void nothingBeginsALineOfItsOwn() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
@@ -62,7 +62,7 @@ final class RegistryClientTest {
         }
     }
 
-    /** As of an agent that was started again. */
+    /** A pooled connection is closed by the peer when the agent restarts, for example. */
     @Test
     void aReadIsSentAgainWhenItsConnectionHasEndedMeanwhile() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
@@ -91,7 +91,10 @@ final class RegistryClientTest {
         }
     }
 
-    /** The JDK throws away what a 401 says to a request whose body was streamed. */
+    /**
+     * Regression test: the JDK's client discards the body of a 401 response if the request body was
+     * streamed.
+     */
     @Test
     void aRefusedWriteTellsWhy() throws Exception {
         var server =

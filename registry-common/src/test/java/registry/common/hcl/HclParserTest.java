@@ -129,7 +129,10 @@ class HclParserTest {
                 .hasMessage("nested too deeply");
     }
 
-    /** Rules of access control come from clients. Converting so many digits took 20 s. */
+    /**
+     * ACL rules come from clients, so the input is untrusted. Converting this many digits used to
+     * take 20 seconds.
+     */
     @Test
     void lengthOfANumberIsBounded() {
         assertThatThrownBy(() -> HclParser.parse("a = " + "1".repeat(500_000)))
@@ -137,7 +140,10 @@ class HclParserTest {
                 .hasMessage("found …, expected a number");
     }
 
-    /** Whatever the text, there is a tree or a fault at a place within it, soon. */
+    /**
+     * Checks that random input either parses or fails with a syntax error on a line within the
+     * input.
+     */
     @Test
     void anyTextIsReadOrRefused() {
         long seed = Long.getLong("registry.seed", 1);

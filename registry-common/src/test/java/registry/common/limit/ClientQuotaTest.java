@@ -16,9 +16,9 @@ class ClientQuotaTest {
     @Test
     void oneClientLeavesRoomForOthers() {
         ClientQuota.Permit two = limit.tryAcquire(ONE, 2);
-        assertThat(limit.tryAcquire(ONE, 2)).as("more than each may have").isNull();
+        assertThat(limit.tryAcquire(ONE, 2)).as("exceeds the per-client limit").isNull();
         assertThat(limit.tryAcquire(ONE, 1)).isNotNull();
-        assertThat(limit.tryAcquire(OTHER, 2)).as("more than all may have").isNull();
+        assertThat(limit.tryAcquire(OTHER, 2)).as("exceeds the total limit").isNull();
         assertThat(limit.tryAcquire(OTHER, 1)).isNotNull();
         two.close();
         two.close();

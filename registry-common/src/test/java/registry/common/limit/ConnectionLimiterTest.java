@@ -19,7 +19,7 @@ class ConnectionLimiterTest {
         assertThat(limit.tryAcquire(ONE, "a")).isTrue();
         assertThat(limit.tryAcquire(ONE, "b")).isTrue();
         assertThat(limit.tryAcquire(ONE, "c")).isTrue();
-        assertThat(limit.tryAcquire(ONE, "d")).as("more than each may have").isFalse();
+        assertThat(limit.tryAcquire(ONE, "d")).as("exceeds the per-client limit").isFalse();
         assertThat(limit.tryAcquire(OTHER, "e")).isTrue();
         assertThat(ended).isEmpty();
 

@@ -47,7 +47,7 @@ class GoUrlTest {
         assertThatThrownBy(() -> GoUrl.parse(text)).hasMessage("parse \"" + text + "\": " + fault);
     }
 
-    /** The examples of RFC 3986, section 5.4, that HTTP can meet. */
+    /** Covers the examples of RFC 3986, section 5.4, that can occur in HTTP redirects. */
     @ParameterizedTest
     @CsvSource(
             delimiter = ' ',

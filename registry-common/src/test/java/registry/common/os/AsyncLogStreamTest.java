@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class AsyncLogStreamTest {
     private static final byte[] LINE = ("line\n").getBytes(UTF_8);
 
-    /** Takes as many writes as it is allowed to. */
+    /** An output stream that blocks each write until the test releases a permit. */
     private static final class Reader extends OutputStream {
         private final Semaphore allowed = new Semaphore(0);
         private final AtomicLong taken = new AtomicLong();
@@ -39,7 +39,10 @@ class AsyncLogStreamTest {
     private final AtomicLong dropped = new AtomicLong();
     private final AsyncLogStream output = new AsyncLogStream(reader, this::tell);
 
-    /** Like a logger: the line that tells of the lost ones must not be lost itself. */
+    /**
+     * Records the number of dropped lines and logs a line about them, as a logger would. That line
+     * must not be dropped.
+     */
     private void tell(long count) {
         dropped.addAndGet(count);
         output.write(LINE, 0, LINE.length);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** A heap whose old generation has 160 bytes at most. */
+/** Tests {@code HeapMonitor} with a simulated heap whose old generation holds at most 160 bytes. */
 class HeapMonitorTest {
     private static final long LIMIT = 120;
 
@@ -58,7 +58,7 @@ class HeapMonitorTest {
         live = 130;
         used = 140;
         assertThat(heap.checkExceeds(LIMIT)).isTrue();
-        // Something was deleted.
+        // Simulate the deletion of data.
         live = 20;
         nanos += 499;
         assertThat(heap.checkExceeds(LIMIT)).isTrue();
@@ -69,7 +69,7 @@ class HeapMonitorTest {
 
     @Test
     void whatToSetFitsTheWholeHeap() {
-        // Of 512 MB, 24 belong to new objects.
+        // The young generation takes 24 MB of a 512 MB heap.
         assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
         assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");
     }

@@ -41,7 +41,7 @@ class SystemdNotifierTest {
             notifier.status("waiting\nfor a server");
             notifier.status("waiting\nfor a server");
             assertThat(systemd.receive()).isEqualTo("STATUS=waiting for a server");
-            assertThat(systemd.receive()).as("not said twice").isEmpty();
+            assertThat(systemd.receive()).as("an unchanged status is not sent again").isEmpty();
             notifier.reloading();
             assertThat(systemd.receive()).matches("RELOADING=1\nMONOTONIC_USEC=\\d+");
             notifier.reloaded();
@@ -86,7 +86,10 @@ class SystemdNotifierTest {
                 });
     }
 
-    /** The socket that systemd has, which the JDK cannot make. */
+    /**
+     * A Unix datagram socket that stands in for systemd. It uses native calls because the JDK does
+     * not support this socket type.
+     */
     private static final class Datagrams implements AutoCloseable {
         private final Arena arena = Arena.ofShared();
         private final MethodHandle recv = function("recv", true, 0, 1L, 1L, 0);
@@ -123,7 +126,7 @@ class SystemdNotifierTest {
             assertThat(bound).isZero();
         }
 
-        /** The next datagram that is there; empty when there is none. */
+        /** Returns the next datagram without blocking, or an empty string if there is none. */
         String receive() {
             MemorySegment buffer = arena.allocate(200);
             try {

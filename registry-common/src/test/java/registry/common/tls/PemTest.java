@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class PemTest {
-    /** As {@code openssl ecparam -genkey} writes a key. */
+    /** A key in the format that {@code openssl ecparam -genkey} writes. */
     private static final String KEY =
             """
             -----BEGIN EC PARAMETERS-----

@@ -1,4 +1,4 @@
-/** What a server has to know from outside; it knows no other package of the server. */
+/** The configuration of a server. This package depends on no other server package. */
 @NullMarked
 package registry.server.config;
 

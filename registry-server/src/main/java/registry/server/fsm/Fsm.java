@@ -13,10 +13,13 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.json.UnknownFieldException;
 import registry.common.os.HeapMonitor;
+import registry.server.dedup.DedupOp;
 import registry.server.feature.TableSpec;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
 import registry.server.raft.StateMachine;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
 import registry.server.state.FeatureLevelException;
 import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
@@ -110,6 +113,9 @@ public final class Fsm implements StateMachine {
         }
 
         store.commit(tx);
+        if (log.isDebugEnabled()) {
+            logSessionTransitions(before, tx, command);
+        }
         if (leadership != null) {
             lastApplied = new Applied(tx.index(), time());
         }
@@ -174,6 +180,34 @@ public final class Fsm implements StateMachine {
 
     private IllegalStateException haltAsTooOld(int requiredLevel) {
         return halt(FeatureLevels.tooOldMessage(requiredLevel, Features.SUPPORTED_LEVEL));
+    }
+
+    /** Logs the session changes of a committed command. Does not affect the state. */
+    private static void logSessionTransitions(State before, Tx tx, byte[] command) {
+        for (Tx.Change<?> change : tx.placed()) {
+            if (change.row() instanceof SessionRow row) {
+                boolean isNew = before.get(SessionTable.SESSIONS, row.session().id()) == null;
+                logSessionTransition(isNew ? "created" : "renewed", row, tx, command);
+            }
+        }
+        for (Tx.Change<?> change : tx.deletions()) {
+            if (change.row() instanceof SessionRow row) {
+                logSessionTransition("invalidated", row, tx, command);
+            }
+        }
+    }
+
+    private static void logSessionTransition(
+            String transition, SessionRow row, Tx tx, byte[] command) {
+        Op<?> op = CommandCodec.op(command);
+        Op<?> cause = op instanceof DedupOp<?> dedup ? dedup.op() : op;
+        log.debug(
+                "session {}: session={} node={} command={} index={}",
+                transition,
+                row.session().id(),
+                row.session().node(),
+                cause.getClass().getSimpleName(),
+                tx.index());
     }
 
     private IllegalStateException halt(String message) {

@@ -7,10 +7,10 @@ import registry.server.state.State;
 /** Access control for reads. */
 public interface AclFilter {
     /**
-     * Who asks.
+     * Authenticates the caller and runs the route's ACL check.
      *
-     * @throws registry.api.ApiException FORBIDDEN for an unknown token, or one that lacks a right
-     *     that the read needs
+     * @throws registry.api.ApiException of kind {@code FORBIDDEN} if the token is unknown or lacks
+     *     a required permission
      */
     Authorizer caller(State state, ServerRequest request);
 
@@ -22,9 +22,9 @@ public interface AclFilter {
     State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow);
 
     /**
-     * Whether the caller is told that rows were left out.
+     * Returns whether the response should report that ACLs filtered its results.
      *
-     * @param hidden whether there were any
+     * @param hidden whether any row was hidden
      */
     boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden);
 }

@@ -26,29 +26,51 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /**
- * Answers the reads of all features: checks their consistency, blocks until the answer has changed,
- * and caches answers that many ask for.
+ * The read path of a server, which implements consistency modes, blocking queries and response
+ * caching for all features. Each read runs on the calling thread as follows:
  *
- * <p>A blocked query waits on the thread that asks. There may be thousands, so these threads should
- * be virtual. A query is registered with {@link StateWatches} first and reads the state afterwards,
- * so no change is missed.
+ * <ol>
+ *   <li>The feature validates the request and returns a {@link ReadPlan}: the paths to watch, and
+ *       functions that compute the index and the response from any state.
+ *   <li>A consistent read waits until a quorum has confirmed that this server is the leader.
+ *   <li>A blocking query (one with {@code ?index}) registers its thread with {@link StateWatches}
+ *       and only then computes the index, so that no change is missed. While that index is not
+ *       above the client's, the thread parks. A commit that touches a watched path wakes it, and it
+ *       repeats this step.
+ *   <li>The wait also ends when the wait time elapses, the caller's ACL rules change, or this
+ *       server can no longer serve the request, in which case the read fails with {@code
+ *       NO_LEADER}.
+ *   <li>The response is built from the current state, filtered by ACLs. {@link ResponseCache}
+ *       shares it among identical requests with the same ACL rules, so a change that wakes
+ *       thousands of queries is not serialized for each of them. Large responses are streamed
+ *       instead.
+ * </ol>
+ *
+ * <p>This class is thread-safe. Thousands of queries may block at once, so callers should use
+ * virtual threads.
  */
 public final class BlockingQueries implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BlockingQueries.class);
     private static final long CACHED_BYTES = 16L << 20;
 
-    /** Queries that are woken at a time; then all other threads get their turn. */
+    /** The number of queries that are woken before yielding to other threads. */
     private static final int BATCH = 64;
 
-    /** Larger answers are made anew for each reader, while it takes them. */
+    /**
+     * The maximum size of a cached response. Larger responses are generated for each client as it
+     * reads them.
+     */
     private static final int MAX_SHARED = 1 << 20;
 
-    /** The same for answers that are not kept: hundreds may wait to be sent. */
+    /**
+     * The maximum size of an uncached response that is buffered. It is small because hundreds of
+     * them may be waiting to be sent.
+     */
     private static final int MAX_ALONE = 64 << 10;
 
     private static final int MAX_WHOLE = 32 << 20;
 
-    /** How long an index that these servers have not reached yet is waited for. */
+    /** The maximum wait time for a query whose index is ahead of the leader's. */
     private static final Duration FOREIGN_INDEX = Duration.ofSeconds(2);
 
     private final StateStore store;
@@ -61,9 +83,11 @@ public final class BlockingQueries implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param store its watches hand their waiters to {@link #wake}
-     * @param cache what {@link #cache()} made
-     * @param features prepares a read, or refuses it with an {@link ApiException}
+     * Creates the read path.
+     *
+     * @param store a store whose watches pass their waiters to {@link #wake}
+     * @param planner plans a read, or rejects it with an {@link ApiException}
+     * @param cache a cache created by {@link #newCache()}
      */
     public BlockingQueries(
             StateStore store,
@@ -78,12 +102,15 @@ public final class BlockingQueries implements AutoCloseable {
         this.features = features;
     }
 
-    /** Where answers are kept; to be cleared when the state is replaced by another history's. */
+    /** Creates a response cache. It must be cleared whenever a snapshot replaces the state. */
     public static ResponseCache cache() {
         return new ResponseCache(CACHED_BYTES);
     }
 
-    /** Called by the thread that applies commands: hands the waiters over and returns. */
+    /**
+     * Wakes blocked queries on a new virtual thread, so that the state machine thread is not
+     * delayed.
+     */
     public static void wake(Set<Thread> waiters) {
         Thread.ofVirtual()
                 .name("query-wake")
@@ -98,7 +125,7 @@ public final class BlockingQueries implements AutoCloseable {
                 });
     }
 
-    /** See {@link ServerClient#call}. */
+    /** Serves a read as described in the class comment; see {@link ServerClient#call}. */
     public ApiResponse read(ServerRequest request) throws InterruptedException {
         ReadPlan readPlan = plan(request);
         if (request.consistency() == Consistency.CONSISTENT) {
@@ -133,7 +160,10 @@ public final class BlockingQueries implements AutoCloseable {
                 validated.cached());
     }
 
-    /** See {@link ServerClient#tryQuery}. */
+    /**
+     * Serves a read if that is cheap and needs no blocking, and otherwise returns null; see {@link
+     * ServerClient#tryQuery}.
+     */
     public @Nullable ApiResponse readNow(ServerRequest request) {
 
         try {
@@ -153,11 +183,14 @@ public final class BlockingQueries implements AutoCloseable {
                     });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
-            return null; // Whoever reads again meets the same error.
+            return null; // The caller falls back to read(), which reports the error.
         }
     }
 
-    /** Whether the last answer was short, whatever its index. */
+    /**
+     * Returns whether the request has no filter and its last cached response, at any index, was
+     * small.
+     */
     private boolean wasShort(ServerRequest request, Authorizer caller) {
         return !hasFilter(request) && cache.isShort(request, caller.rules());
     }
@@ -166,7 +199,7 @@ public final class BlockingQueries implements AutoCloseable {
         return request.params().containsKey("filter");
     }
 
-    /** Waits until a quorum has confirmed that this server leads. */
+    /** Waits until a quorum has confirmed that this server is the leader. */
     private void verify() throws InterruptedException {
         try {
             consensus.readIndex().get();
@@ -175,7 +208,10 @@ public final class BlockingQueries implements AutoCloseable {
         }
     }
 
-    /** Returns when the answer is another one than the client has, or an error, or time is up. */
+    /**
+     * Blocks until the result may differ from the client's, the query would fail, or the wait time
+     * elapses.
+     */
     private void awaitChange(ServerRequest request, ReadPlan readPlan) throws InterruptedException {
         Duration hold = request.maxWait();
         long until = System.nanoTime() + (hold.isNegative() ? 0 : hold.toNanos());
@@ -185,12 +221,13 @@ public final class BlockingQueries implements AutoCloseable {
             rules = access.caller(state, request).rules();
             long changed = state.index(TokenResolver.SCOPE);
             if (Long.compareUnsigned(changed, request.minIndex()) > 0) {
-                // Perhaps the client's answer was made with other rights.
+                // ACLs have changed since the client's last response, so the result may differ.
                 return;
             }
             if (request.consistency() != Consistency.STALE
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
-                // The leader has all that was ever reported: the index is of servers before these.
+                // No server reports an index above the leader's, so this one is from a previous
+                // cluster.
                 until = Math.min(until, System.nanoTime() + FOREIGN_INDEX.toNanos());
             }
         }
@@ -212,7 +249,7 @@ public final class BlockingQueries implements AutoCloseable {
                 if (abandonCount.get() != initialAbandonCount) {
                     throw ApiException.noLeader();
                 }
-                // What has woken it has also removed it.
+                // A wakeup removes the registration, so register again before checking the state.
                 store.watches().register(watches, parked);
             }
         } finally {
@@ -221,9 +258,9 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * True when the query can be answered: with a new result, or with an error.
+     * Returns whether the query should stop waiting because it has a new result or would fail.
      *
-     * @param rules what the caller could see when the query began
+     * @param rules the caller's ACL rules when the query started
      */
     private boolean hasChanged(ServerRequest request, ReadPlan readPlan, CompiledPolicy rules) {
         if (!mayAnswer(request)) {
@@ -240,14 +277,17 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * This server may no longer answer from its own state. Clients that do not accept stale data
-     * must ask another server.
+     * Wakes all queries after a loss of leadership, so that those that do not allow stale data fail
+     * and are retried on another server.
      */
     public void leadershipLost() {
         store.watches().wakeAll();
     }
 
-    /** See {@link ServerClient#abandonBlockedReads}. */
+    /**
+     * Fails all blocked queries with {@code NO_LEADER}; see {@link
+     * ServerClient#abandonBlockedReads}.
+     */
     public void abandonBlockedReads() {
         abandonCount.incrementAndGet();
         store.watches().wakeAll();
@@ -271,7 +311,7 @@ public final class BlockingQueries implements AutoCloseable {
         return !closed && (canServeStale || consensus.isReadyLeader());
     }
 
-    /** The answer from the current state. */
+    /** Builds the response from the current state. */
     private ApiResponse reply(ServerRequest request, ReadPlan readPlan)
             throws InterruptedException {
         if (!mayAnswer(request)) {
@@ -291,7 +331,7 @@ public final class BlockingQueries implements AutoCloseable {
             throw e;
         } catch (RuntimeException e) {
             log.error(
-                    "answering failed: method={} name={}",
+                    "failed to serve query: method={} name={}",
                     request.route().name(),
                     request.name(),
                     e);
@@ -299,7 +339,7 @@ public final class BlockingQueries implements AutoCloseable {
         }
     }
 
-    /** What the caller of a read sees of the current state. */
+    /** The current state as visible to the caller of one read. */
     private final class View {
         private final ServerRequest request;
         private final ReadPlan readPlan;
@@ -318,16 +358,18 @@ public final class BlockingQueries implements AutoCloseable {
                     request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
             state = store.current();
             caller = access.caller(state, request);
-            // The index of hidden keys would tell that they are there.
+            // Compute the index from visible rows only, so that it does not reveal hidden keys.
             index = readPlan.index(rows());
         }
 
-        /** The rows that the caller may see. They remember whether others were asked for. */
+        /**
+         * Returns a new filtered view of the state, which records whether a hidden row is skipped.
+         */
         private State rows() {
             return access.visible(state, caller, request, throttle::countRow);
         }
 
-        /** The answer as the other callers get it. */
+        /** Returns the cached response, or builds a new one. */
         ApiResponse answer() {
             if (!readPlan.cached()) {
                 return made();
@@ -342,7 +384,10 @@ public final class BlockingQueries implements AutoCloseable {
             return made();
         }
 
-        /** The answer that was given before; a large one is made again while it is written. */
+        /**
+         * Returns the cached response, or null. The body of a large response is regenerated while
+         * it is written.
+         */
         @Nullable ApiResponse kept() {
             ApiResponse kept = readPlan.cached() ? cache.get(request, caller.rules(), index) : null;
             return kept == null || kept.content() == null
@@ -367,13 +412,17 @@ public final class BlockingQueries implements AutoCloseable {
             return made;
         }
 
-        /** The answer with what this server knows. */
+        /**
+         * Adds the query metadata: the index, whether a leader is known, and the time since the
+         * last contact with it.
+         */
         ApiResponse known(ApiResponse answer) {
             StreamingBody content = answer.content();
             var known =
                     new ApiResponse.QueryMeta(
                             answer.queryMeta().filtered(),
-                            // Another answer after a change of rights needs another index.
+                            // Include the ACL index, because a permission change can change the
+                            // response.
                             Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
                             !consensus.leaderId().isEmpty(),
                             ageMillis);
@@ -383,7 +432,7 @@ public final class BlockingQueries implements AutoCloseable {
         }
     }
 
-    /** The same reply, with its body in memory for readers that need all of it at once. */
+    /** Buffers a streamed response if the caller cannot consume a stream. */
     private ApiResponse inOnePiece(ServerRequest request, ApiResponse reply)
             throws InterruptedException {
         if (reply.content() == null || request.streamed()) {
@@ -395,7 +444,8 @@ public final class BlockingQueries implements AutoCloseable {
             if (whole.content() != null) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "The answer has more than 32 MB, which this reader can't take");
+                        "The response exceeds 32 MB, the limit for a caller that does not "
+                                + "support streaming");
             }
             return whole;
         } finally {

@@ -26,7 +26,7 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * Routes the requests of this process and of client agents on a server.
+ * The router on a server for the requests of its own process and of client agents.
  *
  * <ul>
  *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they
@@ -39,7 +39,10 @@ public final class LeaderForwarder extends RetryingServerClient {
     private static final long MAX_PAUSE_MILLIS = 500;
     private static final long CHECK_MILLIS = 200;
 
-    /** Catches the requests that were still on their way to the old leader at the first check. */
+    /**
+     * The number of consecutive checks that abort requests after a leader change. The later ones
+     * catch requests that were still being sent to the old leader during the first.
+     */
     private static final int ABANDON_CHECKS = 3;
 
     private final ServerClient local;
@@ -57,19 +60,22 @@ public final class LeaderForwarder extends RetryingServerClient {
     /** The server that serves stale reads while this one is behind; otherwise null. */
     private volatile @Nullable OtherServer substitute;
 
-    /** Whether another server may lead one day: what only this one can apply needs no number. */
+    /**
+     * Whether there are other voters. A single server needs no request IDs, because it never fails
+     * over.
+     */
     private volatile boolean hasOthers = true;
 
-    // Used by checkServers only.
+    // These fields are used only by checkServers.
     private String seen = "";
     private int checksToAbandon;
 
     /** The connection to another server. */
     private final class OtherServer {
-        /** Sends requests that the other server must handle itself. */
+        /** The client for requests that the other server must handle itself. */
         final RemoteServer direct;
 
-        /** Sends requests that the other server may forward to the leader. */
+        /** The client for requests that the other server may forward to the leader. */
         final RemoteServer relay;
 
         /** The result of the last {@link #probe}. */
@@ -94,9 +100,11 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     /**
+     * Creates a forwarder and starts its health checks.
+     *
      * @param local the server of this process
      * @param transport connects to the other servers
-     * @param address this server's own address, as {@code local} reports it when it leads
+     * @param address this server's own address, as {@code local} reports it when it is the leader
      * @param datacenters the other datacenters
      * @param routes resolves the route names in incoming requests
      */
@@ -155,7 +163,10 @@ public final class LeaderForwarder extends RetryingServerClient {
         });
     }
 
-    /** Retries pending requests after a leader change: the former leader may be frozen. */
+    /**
+     * Aborts pending requests after a leader change so that they are retried, because the former
+     * leader may be frozen.
+     */
     private void abandonFormerLeaders(String leader) {
         if (!leader.equals(seen)) {
             seen = leader;
@@ -172,7 +183,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         }
     }
 
-    /** Chooses a current server for stale reads, and moves the blocked ones to it. */
+    /** Chooses an up-to-date server for stale reads, and moves blocked stale reads to it. */
     private void findSubstitute() {
         others.values().forEach(OtherServer::probe);
         OtherServer previous = substitute;
@@ -188,15 +199,16 @@ public final class LeaderForwarder extends RetryingServerClient {
         }
     }
 
-    /** For the agents and servers of this datacenter. */
+    /** Returns the RPC service for the agents and servers of this datacenter. */
     public Protocol service() {
         return new RpcServer(local, this, () -> null, datacenters, routes).service(nodeId);
     }
 
     /**
-     * For the servers of other datacenters; what they ask is never sent on to a third one.
+     * Returns the RPC service for the servers of other datacenters. Their requests are never
+     * forwarded to a third datacenter.
      *
-     * @param self this server as they show it
+     * @param self supplies this server's entry in their WAN member lists
      */
     public Protocol farService(String datacenter, Supplier<Member> self) {
         return new RpcServer(local, this, self::get, Datacenters.NONE, routes)
@@ -273,7 +285,8 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient there = datacenters.in(request.datacenter());
             return there.call(request.in(""), holdMillis);
         }
-        // Who waits for no leader may have sent it on because none is heard: it is not sent back.
+        // A request with no leader wait may have been forwarded by a server that has lost the
+        // leader. Handle it locally to avoid a forwarding loop.
         return holdMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, holdMillis);

@@ -10,33 +10,38 @@ import registry.rpc.acl.Authorizer;
 import registry.server.state.State;
 
 /**
- * A read that a feature has prepared, so that it can be answered from any state.
+ * A validated read that can be evaluated against any state.
  *
- * <p>Two rules make blocking and caching correct. {@code index} never decreases from one state to
- * the next, and grows whenever the answer changes: an equal index means an equal answer. Every
- * change of the answer touches one of the {@code watches}; the index may grow without a change.
+ * <p>Blocking queries and caching depend on two rules. First, {@code index} never decreases from
+ * one state to the next, and increases whenever the result changes, so equal indexes imply equal
+ * results. The index may also increase without a change. Second, every change of the result touches
+ * one of the {@code watches}.
  *
- * @param watches prefixes of the paths whose change may change the answer; without any, nobody can
- *     wait for another answer
- * @param index of the answer; 0 when there was never any data
- * @param cached whether the answer is expensive enough to be cached
+ * @param watches the path prefixes whose changes may affect the result; if empty, the read never
+ *     blocks
+ * @param index computes the index of the result, which is 0 if there has never been any data
+ * @param query computes the result
+ * @param cached whether the response may be cached
  */
 public record ReadPlan(
         List<String> watches, ToLongFunction<State> index, ForCaller answer, boolean cached) {
     /**
-     * Makes the answer for one caller: a value, which is sent as JSON, or an {@link ApiResponse},
-     * of which {@link BlockingQueries} sets the index and what the server knows.
+     * A function that computes the result for one caller: either a value to send as JSON, or an
+     * {@link ApiResponse}. {@link BlockingQueries} adds the query metadata.
      */
     @FunctionalInterface
     public interface ForCaller {
         /**
-         * @param state holds only what the caller may see, unless the method says otherwise
-         * @param caller counts only if the answer depends on more than these rows
+         * Computes the result.
+         *
+         * @param state contains only the rows that the caller may read, unless the route is
+         *     unfiltered
+         * @param caller needed only for permission checks beyond that filtering
          */
         @Nullable Object answer(State state, Authorizer caller);
     }
 
-    /** A read of what has the index of one scope; its answers are cached. */
+    /** Returns a cached read that watches one scope and reports its index. */
     public static ReadPlan of(String scope, ForCaller answer) {
         return of(List.of(scope), state -> state.index(scope), answer);
     }
@@ -45,13 +50,14 @@ public record ReadPlan(
         return new ReadPlan(watches, index, answer, true);
     }
 
-    /** A read that nobody waits for and that is made anew each time. */
+    /** Returns a read that never blocks and is never cached. */
     public static ReadPlan now(ForCaller answer) {
         return of(List.of(), State::index, answer).uncached();
     }
 
     /**
-     * The same read without the cache, for answers that also change without a change of the index.
+     * Returns a copy of this read that bypasses the cache, for example because its result can
+     * change while its index does not.
      */
     public ReadPlan uncached() {
         return new ReadPlan(watches, index, answer, false);

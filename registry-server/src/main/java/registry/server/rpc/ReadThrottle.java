@@ -13,7 +13,7 @@ import registry.common.limit.ClientQuota;
 import registry.rpc.ServerRequest;
 
 /**
- * Keeps expensive reads from delaying other requests.
+ * A throttle that keeps expensive reads from delaying other requests.
  *
  * <p>The size of a response does not reveal its cost, because a read may examine any number of rows
  * that ACLs then hide. A read therefore runs in up to two attempts, and must have no side effects:
@@ -30,12 +30,12 @@ import registry.rpc.ServerRequest;
 public final class ReadThrottle {
     private static final int MAX_CHEAP_ROWS = 256;
 
-    /** Separates the agent from its client in {@link ServerRequest#client}. */
+    /** The separator between the agent and its client in {@link ServerRequest#client}. */
     static final char AGENT_SEPARATOR = ' ';
 
     private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
 
-    /** {@link ClientQuota#LONG_READS} bounds the number of busy threads. */
+    /** The threads for expensive reads. {@link ClientQuota#LONG_READS} bounds how many are busy. */
     private static final Executor THREADS =
             new ThreadPoolExecutor(
                     0,
@@ -45,7 +45,7 @@ public final class ReadThrottle {
                     new SynchronousQueue<>(),
                     Thread.ofPlatform().name("expensive-read-", 0).daemon().factory());
 
-    /** Aborts a first attempt. */
+    /** The exception that aborts a first attempt. */
     private static final class ExpensiveReadException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -78,7 +78,8 @@ public final class ReadThrottle {
         try {
             return read.apply(throttle);
         } catch (RuntimeException e) {
-            // The type cannot be used, because the JSON serializer wraps exceptions.
+            // Check the flag instead of the exception type, because the JSON serializer wraps
+            // exceptions.
             if (throttle.aborted) {
                 return null;
             }

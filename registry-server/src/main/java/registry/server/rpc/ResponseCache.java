@@ -12,8 +12,8 @@ import registry.rpc.StreamingBody;
 import registry.rpc.acl.CompiledPolicy;
 
 /**
- * Caches responses by request and by the caller's ACL rules. An entry is valid while the index of
- * its {@link ReadPlan} is unchanged. The cache is bounded in bytes, requests included.
+ * A cache of responses by request and by the caller's ACL rules. An entry is valid while the index
+ * of its {@link ReadPlan} is unchanged. The size limit in bytes counts both requests and responses.
  */
 public final class ResponseCache {
     private record Key(
@@ -21,13 +21,16 @@ public final class ResponseCache {
 
     private record Entry(long index, ApiResponse answer) {}
 
-    /** About a hundred instances or keys. */
+    /** The maximum size of a small response, which holds about a hundred instances or keys. */
     private static final int SHORT = 64 << 10;
 
-    /** What is kept of a large answer: only that it is one, not the state it reads. */
+    /**
+     * The placeholder for the body of a large response. Caching the real body would retain the
+     * state that it reads.
+     */
     private static final StreamingBody LARGE =
             out -> {
-                throw new IllegalStateException("not kept");
+                throw new IllegalStateException("the body of a large response is not cached");
             };
 
     private final long maxEntryBytes;
@@ -52,7 +55,7 @@ public final class ResponseCache {
         }
     }
 
-    /** Whether the last answer to a read was short, whatever its index. */
+    /** Returns whether the last cached response to a request, at any index, was small. */
     boolean isShort(ServerRequest request, CompiledPolicy rules) {
         Entry entry = entries.get(key(request, rules));
         return entry != null

@@ -32,8 +32,8 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 
 /**
- * Answers requests of agents and other servers. Each read that waits has a virtual thread, which is
- * interrupted when the caller cancels it or the connection ends.
+ * The handler of RPC requests from agents and other servers. Each blocking read runs on a virtual
+ * thread, which is interrupted when the caller cancels the read or the connection closes.
  */
 public final class RpcServer implements PeerConnection.Handler {
 
@@ -46,7 +46,7 @@ public final class RpcServer implements PeerConnection.Handler {
     private static final Executor READ_THREADS =
             task -> Thread.ofVirtual().name("rpc-read").start(task);
 
-    /** Longer answers are sent in pieces, to those that know how to fetch them. */
+    /** The body size above which a response is sent in chunks, if the caller supports streaming. */
     private static final int MAX_WHOLE = 32 << 10;
 
     private final ServerClient local;
@@ -56,14 +56,16 @@ public final class RpcServer implements PeerConnection.Handler {
     private final RpcRoute.Lookup routes;
     private final Semaphore calls = new Semaphore(MAX_CALLS);
 
-    /** Those that are not answered at once, by the caller's numbers for them. */
+    /** The reads in progress, by connection and by the caller's attempt ID. */
     private final Map<PeerConnection, Map<Long, RemoteRead>> reads = new ConcurrentHashMap<>();
 
     /**
-     * @param local answers what was forwarded already
-     * @param router answers everything else
-     * @param self this server as other datacenters show it; null for its own agents
-     * @param datacenters what is for others is sent there
+     * Creates a handler.
+     *
+     * @param local handles requests that another server has already forwarded
+     * @param router handles all other requests
+     * @param self supplies this server's WAN member entry, or null on the LAN
+     * @param datacenters the datacenters to which requests may be forwarded
      */
     RpcServer(
             ServerClient local,
@@ -82,7 +84,7 @@ public final class RpcServer implements PeerConnection.Handler {
         return RpcProtocols.lanServer(nodeId, this);
     }
 
-    /** For the servers of other datacenters. */
+    /** Returns the RPC service for the servers of other datacenters. */
     Protocol farService(String datacenter) {
         return RpcProtocols.wanServer(datacenter, this);
     }
@@ -128,7 +130,7 @@ public final class RpcServer implements PeerConnection.Handler {
                                                 self.get())));
                 case RpcCodec.REQUEST ->
                         ask(request, RpcCodec.RpcRequest.of(request.body(), routes));
-                default -> throw ApiException.badRequest("rpc: unknown type of request");
+                default -> throw ApiException.badRequest("rpc: unknown request type");
             }
         } catch (RpcCodec.MalformedFrameException | BufferUnderflowException e) {
             request.reply(RpcCodec.error(ApiException.badRequest("rpc: malformed request")));
@@ -138,12 +140,12 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     private void ask(PeerConnection.Request request, RpcCodec.RpcRequest ask) {
-        // What was sent on is answered by this server alone, so only servers may say so.
+        // A forwarded request bypasses routing, so only servers may set this flag.
         if (ask.forwarded() && !request.connection().isFromServer()) {
-            throw ApiException.badRequest("rpc: only servers send requests on");
+            throw ApiException.badRequest("rpc: only servers may forward requests");
         }
         if (!ask.request().datacenter().isEmpty()) {
-            // Refuses what is not sent on.
+            // This throws if the request cannot be forwarded to that datacenter.
             datacenters.in(ask.request().datacenter());
         }
         if (ask.request().isWrite()) {
@@ -153,7 +155,7 @@ public final class RpcServer implements PeerConnection.Handler {
         }
     }
 
-    /** The result of a task, or its error, as it is sent. */
+    /** Runs a task and returns its encoded response, or its encoded error. */
     private static byte[] answer(String method, Callable<byte[]> task) {
         try {
             return task.call();
@@ -164,7 +166,7 @@ public final class RpcServer implements PeerConnection.Handler {
         } catch (InterruptedException e) {
             return RpcCodec.error(ClientQuota.exhausted());
         } catch (Exception e) {
-            log.warn("a request failed: method={} error=\"{}\"", method, e.toString());
+            log.warn("failed to handle RPC request: method={} error=\"{}\"", method, e.toString());
             return RpcCodec.error(new ApiException(ApiException.Kind.INTERNAL, e.toString(), e));
         }
     }
@@ -180,7 +182,7 @@ public final class RpcServer implements PeerConnection.Handler {
                 WRITE_THREADS,
                 () -> {
                     try {
-                        // The caller may have gone while this process was frozen.
+                        // The caller may have disconnected while this process was paused.
                         if (request.connection().isOpen()) {
                             request.reply(answer(wanted.route().name(), () -> apply(ask, wanted)));
                         }
@@ -205,7 +207,7 @@ public final class RpcServer implements PeerConnection.Handler {
         return RpcCodec.encodeResponse(WriteContext.as(ask.write(), () -> reply(ask, wanted)));
     }
 
-    /** What was sent on is answered here. */
+    /** Handles a forwarded request locally, and routes any other request. */
     private ApiResponse reply(RpcCodec.RpcRequest ask, ServerRequest wanted)
             throws InterruptedException {
         return ask.forwarded() ? local.call(wanted) : router.call(wanted, ask.leaderWaitMillis());
@@ -243,12 +245,13 @@ public final class RpcServer implements PeerConnection.Handler {
     private void piece(PeerConnection.Request request) throws RpcCodec.MalformedFrameException {
         RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
         if (read == null) {
-            throw new ApiException(ApiException.Kind.INTERNAL, "rpc: no such answer");
+            throw new ApiException(
+                    ApiException.Kind.INTERNAL, "rpc: no streamed response with this ID");
         }
-        Thread.ofVirtual().name("rpc-piece").start(() -> request.reply(read.piece()));
+        Thread.ofVirtual().name("rpc-chunk").start(() -> request.reply(read.piece()));
     }
 
-    /** What is sent in pieces; null for a short answer. */
+    /** Returns the body to send in chunks, or null if the response is sent in one frame. */
     private static @Nullable StreamingBody content(ApiResponse reply, ServerRequest wanted) {
         byte[] body = reply.body();
         return reply.content() == null && wanted.streamed() && body.length > MAX_WHOLE
@@ -256,7 +259,10 @@ public final class RpcServer implements PeerConnection.Handler {
                 : reply.content();
     }
 
-    /** A read that came over a connection, until all of its answer is sent. */
+    /**
+     * A read received over a connection, which is tracked until its response has been sent
+     * completely.
+     */
     private final class RemoteRead implements Runnable {
         private final PeerConnection.Request request;
         private final long id;
@@ -293,7 +299,8 @@ public final class RpcServer implements PeerConnection.Handler {
         @Override
         public void run() {
             reading.run();
-            // This thread goes on to write to a connection that others use too.
+            // Clear the interrupt status, because this thread goes on to write to a shared
+            // connection.
             Thread.interrupted();
             if (!reading.isCancelled()) {
                 request.reply(answer(wanted.route().name(), this::begin));
@@ -302,7 +309,7 @@ public final class RpcServer implements PeerConnection.Handler {
             end();
         }
 
-        /** The answer, or the head of one whose content is fetched in pieces. */
+        /** Returns the encoded response, or only its header if the body is fetched in chunks. */
         private byte[] begin() throws ExecutionException, InterruptedException {
             ApiResponse reply = reading.get();
             content = content(reply, wanted);

@@ -98,10 +98,10 @@ public final class ServerRoute<E> implements RpcRoute {
     private final Set<RouteFlag> flags;
     private final String timerName;
 
-    /** Null for a query. */
+    /** The handler of a write or a leader query, or null for a query. */
     private final @Nullable Handler<E> handler;
 
-    /** Null for a write or a leader query. */
+    /** The implementation of a query, or null for a write or a leader query. */
     private final @Nullable Query<E> query;
 
     private ServerRoute(

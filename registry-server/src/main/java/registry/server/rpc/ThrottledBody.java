@@ -11,11 +11,11 @@ import registry.rpc.StreamingBody;
 import registry.server.state.StateStore;
 
 /**
- * A content that is made of the present state while its client takes it. Half of the CPUs at most
- * make such contents, so that small requests find one.
+ * A response body that is generated from a state while the client reads it. At most half of the
+ * CPUs generate such bodies, so that small requests are not starved.
  *
- * <p>Rows that are replaced or deleted meanwhile stay in memory for it. When they have an eighth of
- * the heap, the thread that writes is interrupted.
+ * <p>A slow client retains the old state, including rows that have since been replaced or deleted.
+ * When those rows exceed an eighth of the heap, the writing thread is interrupted.
  */
 public final class ThrottledBody implements StreamingBody {
     private static final Semaphore CPUS =
@@ -57,7 +57,7 @@ public final class ThrottledBody implements StreamingBody {
         }
     }
 
-    /** Leaves the CPU to others while the client takes what is written. */
+    /** A stream that releases the CPU permit while a write blocks on the client. */
     private static final class Chunks extends FilterOutputStream {
         Chunks(OutputStream out) {
             super(out);
@@ -75,7 +75,7 @@ public final class ThrottledBody implements StreamingBody {
 
         @Override
         public void flush() {
-            // It may wait for the client. Whoever has made the stream flushes it.
+            // Flushing could block on the client, so it is left to the owner of the stream.
         }
     }
 }

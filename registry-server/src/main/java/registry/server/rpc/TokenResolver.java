@@ -3,23 +3,25 @@ package registry.server.rpc;
 import registry.rpc.acl.Authorizer;
 import registry.server.state.State;
 
-/** Finds what the holder of a secret may do. */
+/** A resolver of token secrets to permissions. */
 @FunctionalInterface
 public interface TokenResolver {
     /**
-     * The scope of tokens, policies and roles: its index moves and its watchers wake whenever the
-     * result of {@link #resolve} may have changed, but for secrets that agents have made for their
-     * nodes.
+     * The index scope of tokens, policies and roles. Its index advances and its watchers wake
+     * whenever the result of {@link #resolve} may have changed, except for the node tokens that
+     * agents generate.
      */
     String SCOPE = "acl";
 
-    /** While access control is off. */
+    /** The resolver for disabled ACLs, which allows everything. */
     TokenResolver OFF = (state, secret) -> Authorizer.ALLOW_ALL;
 
     /**
-     * @param secret of the request; empty for the anonymous token
-     * @throws registry.api.ApiException FORBIDDEN {@code ACL not found} for an unknown or expired
-     *     secret
+     * Returns the permissions of a token.
+     *
+     * @param secret the secret in the request, or empty for the anonymous token
+     * @throws registry.api.ApiException of kind {@code FORBIDDEN} ({@code ACL not found}) for an
+     *     unknown or expired secret
      */
     Authorizer resolve(State state, String secret);
 }

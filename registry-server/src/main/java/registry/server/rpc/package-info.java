@@ -1,4 +1,4 @@
-/** What agents ask of servers, how it gets to one, and how that answers. */
+/** The server side of RPC: route declarations, leader forwarding and blocking queries. */
 @NullMarked
 package registry.server.rpc;
 

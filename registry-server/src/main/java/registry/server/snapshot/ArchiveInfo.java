@@ -1,5 +1,5 @@
 package registry.server.snapshot;
 
-/** Description of an archive, from the archive itself. */
+/** The metadata in the header of a snapshot archive. */
 public record ArchiveInfo(
         String id, long index, long term, int version, String datacenter, String node) {}

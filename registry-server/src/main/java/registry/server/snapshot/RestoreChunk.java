@@ -3,9 +3,11 @@ package registry.server.snapshot;
 import registry.server.state.Deterministic;
 
 /**
- * A part of an archive that waits for the other parts.
+ * A staged chunk of a snapshot archive.
  *
- * @param time when it arrived, as {@link registry.server.state.State#time}
+ * @param restore the ID of the restore
+ * @param part the zero-based position of the chunk
+ * @param time when the chunk was staged, as {@link registry.server.state.State#time}
  */
 @Deterministic
 record RestoreChunk(String restore, int part, byte[] bytes, long time) {

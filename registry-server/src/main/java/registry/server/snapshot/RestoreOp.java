@@ -9,9 +9,9 @@ import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.Tx;
 
-/** How an archive becomes the state. */
+/** A command that is one step of a snapshot restore; see {@link RestoreTable}. */
 public sealed interface RestoreOp extends Op<Boolean> {
-    /** The next piece of an archive; again is the same. */
+    /** A command that stages the next chunk of an archive. Idempotent. */
     record Stage(String restore, int part, byte[] bytes) implements RestoreOp {
         public Stage {
             Objects.requireNonNull(bytes, "Bytes is missing");
@@ -22,7 +22,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
             RestoreChunk last = RestoreTable.last(tx);
             if (last != null && !last.restore().equals(restore)) {
                 if (RestoreTable.abandoned(tx, tx.time()) == null) {
-                    throw ApiException.rejected("another restore is under way, try again later");
+                    throw ApiException.rejected("another restore is in progress, try again later");
                 }
                 RestoreTable.drop(tx, last.restore());
                 last = null;
@@ -30,9 +30,10 @@ public sealed interface RestoreOp extends Op<Boolean> {
             int next = last == null ? 0 : last.part() + 1;
             if (part > next) {
                 throw ApiException.rejected(
-                        "failed to restore: another one has begun, or it took too long: part "
+                        "failed to restore: the upload timed out or was superseded by another "
+                                + "restore: part "
                                 + next
-                                + " is gone");
+                                + " is missing");
             }
             if (part == next) {
                 tx.put(RestoreTable.PARTS, new RestoreChunk(restore, part, bytes, tx.time()));
@@ -41,7 +42,10 @@ public sealed interface RestoreOp extends Op<Boolean> {
         }
     }
 
-    /** The archive of so many pieces takes the place of the state. */
+    /**
+     * A command that replaces the state with the archive that consists of {@code parts} staged
+     * chunks.
+     */
     record Commit(String restore, int parts) implements RestoreOp {
         @Override
         public int featureLevelIn(StateView state) {
@@ -63,7 +67,8 @@ public sealed interface RestoreOp extends Op<Boolean> {
             int come = tx.table(RestoreTable.PARTS).below(restore + "/").size();
             if (come != parts) {
                 throw ApiException.rejected(
-                        "failed to restore: another one has begun, or it took too long: %d of %d parts are there",
+                        "failed to restore: the upload timed out or was superseded by another "
+                                + "restore: only %d of %d parts are staged",
                         come, parts);
             }
             InputStream archive = RestoreTable.archive(tx, restore);
@@ -77,7 +82,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
         }
     }
 
-    /** Deletes the parts; the result is whether there were any. */
+    /** A command that deletes the staged chunks of a restore and returns whether there were any. */
     record Drop(String restore) implements RestoreOp {
         @Override
         public Boolean apply(Tx tx) {

@@ -13,25 +13,27 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A restore on its way: its archive comes through the log in pieces, one restore at a time, and
- * takes the place of the state in a single command. Until then nothing has changed; after it
- * nothing of the old is left.
+ * The staging table for snapshot restores. The archive is replicated through the Raft log in
+ * chunks, one restore at a time. A single command then replaces the state atomically, so an
+ * incomplete restore changes nothing.
  */
 @Deterministic
 public final class RestoreTable {
-    /** The pieces that have come so far. No user's snapshot holds them. */
+    /** The staged chunks. Snapshot archives do not contain this table. */
     public static final TableDef<RestoreChunk> PARTS =
             TableDef.of("restore-parts", RestoreChunk.class, RestoreChunk::key, List.of());
 
-    /** A restore without a new part for this long is abandoned. */
+    /** The time without a new chunk after which a restore is considered abandoned. */
     private static final long PATIENCE_MILLIS = 60_000;
 
-    /** Of a row, besides its content. */
+    /** The estimated memory of a row in addition to its content. */
     private static final long ROW_BYTES = 250;
 
     private RestoreTable() {}
 
-    /** The restore that has been given up at {@code time}; null when there is none. */
+    /**
+     * Returns the ID of the restore that is abandoned at {@code time}, or null if there is none.
+     */
     public static @Nullable String abandoned(StateView state, long time) {
         RestoreChunk last = last(state);
         return last != null && last.time() + PATIENCE_MILLIS <= time ? last.restore() : null;
@@ -50,14 +52,17 @@ public final class RestoreTable {
                                 .toList()));
     }
 
-    /** About how many bytes its rows take in the heap while they become the state. */
+    /**
+     * Estimates the heap that the rows of a staged archive need once restored, in bytes. Returns 0
+     * if the archive is invalid.
+     */
     public static long heapBytes(StateView state, String restore) {
         try {
             return SnapshotArchive.inspect(archive(state, restore)).tables().stream()
                     .mapToLong(table -> table.bytes() + ROW_BYTES * table.rows())
                     .sum();
         } catch (IOException e) {
-            // The restore will fail for that.
+            // The restore itself reports this error.
             return 0;
         }
     }

@@ -8,11 +8,14 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.rpc.ServerClient;
 
-/** Takes an archive to the servers, piece by piece, and has it replace their state. */
+/**
+ * The client side of a restore, which uploads an archive to the servers in chunks and then commits
+ * it.
+ */
 public final class RestoreUploader {
     private static final Logger log = LoggerFactory.getLogger(RestoreUploader.class);
 
-    /** Bytes in a piece: as JSON in the log, with a third more, it is still below 1 MB. */
+    /** The chunk size. Base64 encoding adds a third, which keeps a log entry below 1 MB. */
     private static final int PIECE_BYTES = 512 << 10;
 
     private final ServerClient servers;
@@ -23,10 +26,11 @@ public final class RestoreUploader {
     }
 
     /**
-     * Returns when all of the state is replaced; nothing is when it throws.
+     * Uploads an archive and blocks until it has replaced the state. The state is replaced
+     * completely or not at all.
      *
-     * @param archive verified
-     * @throws ApiException when the servers refuse it or can't be reached
+     * @param archive an archive that the caller has verified
+     * @throws ApiException if the servers reject the archive or cannot be reached
      */
     public void run(InputStream archive) throws IOException {
         boolean done = false;
@@ -50,20 +54,27 @@ public final class RestoreUploader {
     }
 
     /**
-     * Deletes the pieces that have come.
+     * Deletes the staged chunks.
      *
-     * @throws ApiException when the servers take none from this caller, or can't be reached
+     * @throws ApiException if the caller may not restore snapshots, or the servers cannot be
+     *     reached
      */
     public void drop() {
         servers.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
     }
 
-    /** The leader would do it itself after a while. */
+    /**
+     * Deletes the staged chunks on a best-effort basis. Otherwise the leader deletes them after a
+     * timeout.
+     */
     private void giveUp() {
         try {
             drop();
         } catch (ApiException e) {
-            log.debug("restore not given up: restore={} error={}", id, e.text());
+            log.debug(
+                    "failed to discard staged snapshot chunks: restore={} error=\"{}\"",
+                    id,
+                    e.text());
         }
     }
 }

@@ -27,16 +27,16 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A state as a gzipped file for users: magic, version, description (length and JSON), the tables
- * that snapshots contain, and the SHA-256 of everything before. It is written and read as a stream
- * and never kept in memory as a whole.
+ * The file format of the snapshots that users save. It is a gzip stream of a magic number, the
+ * version, the metadata (length and JSON), the restorable tables, and the SHA-256 of all preceding
+ * bytes. Archives are written and read as streams.
  *
- * <p>Times in it are relative to the time of its own state, which is included. So the remaining
- * time of a deadline is known wherever the archive is restored.
+ * <p>An archive includes the cluster time of its state, so the remaining time of each deadline can
+ * be computed in any cluster that restores it.
  */
 @Deterministic
 public final class SnapshotArchive {
-    /** The version written, and the only one understood. */
+    /** The format version that this build writes, and the only one that it reads. */
     public static final int VERSION = 1;
 
     private static final byte[] MAGIC = {'r', 'e', 'g', 'a', 'r', 'c', 'h', '\n'};
@@ -46,11 +46,12 @@ public final class SnapshotArchive {
 
     private SnapshotArchive() {}
 
-    /** The content of an archive after every byte was read and verified. */
+    /** The metadata and table sizes of a verified archive. */
     public record Contents(ArchiveInfo info, List<StateCodec.Size> tables) {}
 
     /**
-     * Writes those of the {@code known} tables that snapshots contain; does not close {@code out}.
+     * Writes an archive with the restorable tables among {@code tables}. Does not close {@code
+     * out}.
      */
     public static void write(
             ArchiveInfo info, State state, List<TableDef<?>> known, OutputStream out)
@@ -80,9 +81,9 @@ public final class SnapshotArchive {
     }
 
     /**
-     * Reads the whole archive without keeping its rows.
+     * Verifies an archive and returns its summary, without keeping its rows in memory.
      *
-     * @throws IOException with what is wrong with the file
+     * @throws IOException if the archive is invalid
      */
     public static Contents inspect(InputStream archive) throws IOException {
         return open(archive, (info, in) -> new Contents(info, StateCodec.sizes(in)));
@@ -102,16 +103,16 @@ public final class SnapshotArchive {
     /**
      * Reads an archive into memory.
      *
-     * @throws IOException with what is wrong with the file
+     * @throws IOException if the archive is invalid
      */
     public static Saved read(InputStream archive, List<TableDef<?>> known) throws IOException {
         return open(archive, (info, in) -> new Saved(info, carried(known).read(in)));
     }
 
     /**
-     * Replaces the state by the content of an archive.
+     * Replaces the state in a transaction with the content of an archive.
      *
-     * @throws IOException with what is wrong with the file
+     * @throws IOException if the archive is invalid
      */
     static void restore(InputStream archive, Tx tx) throws IOException {
         open(
@@ -142,10 +143,10 @@ public final class SnapshotArchive {
             T result = reading.apply(info(in), in);
             byte[] expected = all.readNBytes(digest.getDigestLength());
             if (!Arrays.equals(digest.digest(), expected)) {
-                throw new IOException("its checksum does not hold");
+                throw new IOException("checksum mismatch");
             }
             if (all.read() >= 0) {
-                throw new IOException("it goes on behind its end");
+                throw new IOException("unexpected data after the checksum");
             }
             return result;
         } catch (ZipException e) {
@@ -163,15 +164,16 @@ public final class SnapshotArchive {
 
     private static ArchiveInfo info(DataInputStream in) throws IOException {
         if (!Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)) {
-            throw new IOException("this is not a snapshot of this program");
+            throw new IOException("not a registry snapshot");
         }
         int version = in.readInt();
         if (version != VERSION) {
-            throw new IOException("it has version " + version + ", this program reads " + VERSION);
+            throw new IOException(
+                    "unsupported format version " + version + ", expected " + VERSION);
         }
         int length = in.readInt();
         if (length < 0 || length > MAX_INFO) {
-            throw new IOException("its head would be " + length + " bytes long");
+            throw new IOException("invalid metadata length: " + length + " bytes");
         }
         return Json.read(in.readNBytes(length), ArchiveInfo.class);
     }

@@ -17,8 +17,8 @@ import registry.server.state.State;
 import registry.server.state.TableDef;
 
 /**
- * Saves and restores snapshots for users. Writes continue, and the archive of one state is made
- * while its client reads it.
+ * The endpoints that save and restore snapshots. Saving does not block writes: the archive is
+ * generated from an immutable state while the client reads it.
  */
 public record SnapshotEndpoint(
         Proposer proposer,
@@ -28,7 +28,10 @@ public record SnapshotEndpoint(
         String node) {
     private static final Logger log = LoggerFactory.getLogger(SnapshotEndpoint.class);
 
-    /** An archive holds the secrets of all tokens. */
+    /**
+     * The permission for all snapshot operations, because an archive contains the secrets of all
+     * tokens.
+     */
     private static final Permission ALL = Permission.write(Resource.ACL, "");
 
     public static final ServerRoute<SnapshotEndpoint> SAVE =
@@ -81,7 +84,9 @@ public record SnapshotEndpoint(
                 });
     }
 
-    /** Takes a step of a restore to the log. A restore that begins ends any other. */
+    /**
+     * Proposes one step of a restore. The first chunk of a new restore cancels any other restore.
+     */
     private boolean take(State state, RestoreOp step) {
         RestoreChunk other = RestoreTable.last(state);
         if (step instanceof RestoreOp.Stage(String restore, int part, _)
@@ -89,7 +94,7 @@ public record SnapshotEndpoint(
                 && other != null
                 && !other.restore().equals(restore)) {
             proposer.propose(new RestoreOp.Drop(other.restore()));
-            log.info("a restore was given up for another: id={}", other.restore());
+            log.info("discarded snapshot restore superseded by a new one: id={}", other.restore());
         }
         return proposer.propose(step);
     }

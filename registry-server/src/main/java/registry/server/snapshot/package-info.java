@@ -1,4 +1,4 @@
-/** Snapshots for users: archives of the whole state, and restores through the log. */
+/** Snapshot archives of the replicated state, and restores through the Raft log. */
 @NullMarked
 package registry.server.snapshot;
 

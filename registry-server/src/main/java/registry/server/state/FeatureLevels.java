@@ -67,7 +67,7 @@ public final class FeatureLevels {
         return declaredBy(type, new HashSet<>());
     }
 
-    /** Returns the message of a server that cannot take part in its cluster. */
+    /** Returns the error message for a server that is too old for its cluster. */
     public static String tooOldMessage(int required, int supported) {
         return "the cluster requires feature level %d, but this server supports only level %d; upgrade this server"
                 .formatted(required, supported);

@@ -5,16 +5,14 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import registry.api.ApiException;
 
-/**
- * Forms of keys: parts joined so that no two lists of parts give the same key, and the orders of
- * keys.
- */
+/** Utilities for table keys: case folding, unambiguous joining of parts, and ordering. */
 public final class Keys {
-    /** Ends a part of a key and the name in a path; names hold it only escaped. */
+    /** The terminator of a key part, and of a name in a watch path. {@link #join} escapes it. */
     public static final char END = '\0';
 
     /**
-     * The order of the bytes of UTF-8, which differs from {@link String#compareTo} beyond the BMP.
+     * The UTF-8 byte order, which differs from {@link String#compareTo} outside the Basic
+     * Multilingual Plane.
      */
     public static final Comparator<String> BYTES = Keys::compareBytes;
 
@@ -25,7 +23,7 @@ public final class Keys {
 
     private Keys() {}
 
-    /** The case-insensitive form of a name. */
+    /** Returns the lowercase form of a name, for case-insensitive lookups. */
     public static String fold(String name) {
         return name.toLowerCase(Locale.ROOT);
     }
@@ -35,9 +33,9 @@ public final class Keys {
     }
 
     /**
-     * Refuses an id that can't be one, in Consul's words.
+     * Rejects an ID that does not have the length of a UUID, with Consul's error message.
      *
-     * @param doing what fails, as in "failed session lookup"
+     * @param errorPrefix the start of the message, such as "failed session lookup"
      */
     public static void requireUuid(String id, String doing) {
         if (id.length() != UUID_LENGTH) {
@@ -45,7 +43,7 @@ public final class Keys {
         }
     }
 
-    /** Joins parts; sorts by the first part, then the second. */
+    /** Joins two parts into a key that sorts by the first part and then by the second. */
     public static String join(String first, String second) {
         return escape(first) + END + escape(second);
     }

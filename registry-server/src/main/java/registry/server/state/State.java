@@ -6,15 +6,15 @@ import org.pcollections.PSortedMap;
 import org.pcollections.TreePMap;
 
 /**
- * All replicated data at one moment. Immutable: everything read from one state is consistent.
+ * An immutable, consistent view of all replicated data at one point in the Raft log.
  *
- * @param base added to a log position to make an index
- * @param index {@code base} + the log position of the last applied command
- * @param time milliseconds since the cluster was bootstrapped, counted by its leaders; never goes
- *     back and does not depend on wall clocks
+ * @param base the offset that is added to a log position to get an index
+ * @param index {@code base} plus the log position of the last applied command
+ * @param time the cluster time: milliseconds since the cluster was bootstrapped, as counted by its
+ *     leaders. It never decreases and does not depend on wall clocks.
  * @param featureLevel the {@linkplain FeatureLevels feature level} that a server must support to
  *     hold this state; it never decreases
- * @param indexes index of the last change, per scope; a scope is removed with its last row
+ * @param indexes the index of the last change in each scope, such as a table or a service
  */
 public record State(
         long base,
@@ -28,7 +28,9 @@ public record State(
         return new State(0, 0, 0, FeatureLevels.BASE, HashTreePMap.empty(), TreePMap.empty());
     }
 
-    /** Whether a row that was read of it was not shown; see {@link Table#only}. */
+    /**
+     * Returns whether a read of this state has skipped a hidden row; see {@link Table#filtered}.
+     */
     public boolean hasHidden() {
         return tables.values().stream().anyMatch(Table::hasHidden);
     }

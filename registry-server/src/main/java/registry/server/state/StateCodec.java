@@ -23,7 +23,7 @@ import registry.api.json.Json;
  * the time, then every table that has rows, then the indexes. The caller adds a checksum.
  */
 public final class StateCodec {
-    private static final int MAGIC = 0x52475354; // RGST
+    private static final int MAGIC = 0x52475354; // "RGST" in ASCII.
 
     private static final int MAX_ROW_BYTES = 64 << 20;
 
@@ -33,7 +33,10 @@ public final class StateCodec {
         this.tables = List.copyOf(tables);
     }
 
-    /** Writes row by row while further commands are applied. Does not close {@code stream}. */
+    /**
+     * Writes a state row by row. The state is immutable, so commands can be applied concurrently.
+     * Does not close {@code stream}.
+     */
     public void write(State state, OutputStream stream) throws IOException {
         var out = new DataOutputStream(new BufferedOutputStream(stream, 1 << 16));
         out.writeInt(MAGIC);
@@ -132,14 +135,16 @@ public final class StateCodec {
             }
             return Table.of(def, rows);
         } catch (RuntimeException e) {
-            // A row is not JSON of this type, or lacks a field that its keys are made of.
+            // A row is not valid JSON for this type, or lacks a field that its keys are derived
+            // from.
             throw new IOException("table " + def.name() + ": " + e.getMessage(), e);
         }
     }
 
     /**
-     * Lets the checks of a service share its ID, name and tags, as they did before the snapshot.
-     * With a copy in each check, a state that fitted in the heap might not fit again.
+     * Interns the service ID, name and tags of a check, so that checks share them as they did
+     * before the snapshot. With a copy in each check, a state that fit in the heap might not fit
+     * after loading.
      */
     @SuppressWarnings("unchecked")
     private static HealthCheck shareServiceFields(HealthCheck check, Map<Object, Object> shared) {
@@ -153,9 +158,9 @@ public final class StateCodec {
     public record Size(String table, int rows, long bytes) {}
 
     /**
-     * The tables in what {@link #write} wrote; reads row by row, and keeps none.
+     * Returns the size of each table in an encoded state, without keeping any rows in memory.
      *
-     * @throws IOException as {@link #read}
+     * @throws IOException if the data is invalid
      */
     public static List<Size> sizes(InputStream stream) throws IOException {
         var in = new DataInputStream(stream);
@@ -197,7 +202,7 @@ public final class StateCodec {
     /** Reads the beginning of a state and returns the feature level that the state requires. */
     private static int readFeatureLevel(DataInputStream in) throws IOException {
         if (in.readInt() != MAGIC) {
-            throw new IOException("this is not a snapshot of the state");
+            throw new IOException("not a state snapshot: invalid magic number");
         }
         int featureLevel = in.readInt();
         if (featureLevel < FeatureLevels.BASE) {
@@ -209,11 +214,11 @@ public final class StateCodec {
     private static byte[] readBytes(DataInputStream in) throws IOException {
         int length = in.readInt();
         if (length < 0 || length > MAX_ROW_BYTES) {
-            throw new IOException("it has a row of " + length + " bytes");
+            throw new IOException("invalid row length: " + length + " bytes");
         }
         byte[] bytes = in.readNBytes(length);
         if (bytes.length != length) {
-            throw new IOException("the snapshot ends early");
+            throw new IOException("the snapshot is truncated");
         }
         return bytes;
     }

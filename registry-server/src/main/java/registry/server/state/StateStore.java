@@ -5,22 +5,22 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The present state. The thread that applies commands is the only writer; readers take the
- * reference once and never wait.
+ * The holder of the current state. The state machine thread is the only writer. Readers get an
+ * immutable {@link State} and never block.
  */
 public final class StateStore {
-    /** More than fits into any heap. */
+    /** The size that is counted when the whole state is replaced. It exceeds any heap. */
     private static final long ALL = 1L << 40;
 
     private final AtomicReference<State> current = new AtomicReference<>(State.empty());
     private final StateWatches stateWatches;
 
-    /** Changed since the last {@link #wake}; of the thread that applies commands. */
+    /** The paths changed since the last {@link #wake}. Confined to the state machine thread. */
     private final Set<String> changed = new HashSet<>();
 
     private boolean isReplaced;
 
-    /** Written by the thread that applies commands. */
+    /** Written only by the state machine thread. */
     private volatile long replacedBytes;
 
     public StateStore(StateWatches stateWatches) {
@@ -31,7 +31,10 @@ public final class StateStore {
         return current.get();
     }
 
-    /** Memory of all rows that were ever replaced or deleted: earlier states still have them. */
+    /**
+     * Returns the estimated total size of all rows ever replaced or deleted. Its growth since a
+     * state was read estimates the extra memory that the old state retains.
+     */
     public long replacedBytes() {
         return replacedBytes;
     }
@@ -40,7 +43,10 @@ public final class StateStore {
         return stateWatches;
     }
 
-    /** Makes the transaction's state the current one; {@link #wake} has to follow. */
+    /**
+     * Makes the transaction's state current. Blocking queries are not woken until {@link #wake} is
+     * called.
+     */
     public void commit(Tx tx) {
         replacedBytes += tx.isReplaced() ? ALL : tx.replacedBytes();
         current.set(tx.after());
@@ -48,7 +54,7 @@ public final class StateStore {
         changed.addAll(tx.paths());
     }
 
-    /** Wakes the queries that watch what was committed since the last call. */
+    /** Wakes the queries that watch any path committed since the last call. */
     public void wake() {
         if (isReplaced) {
             stateWatches.wakeAll();
@@ -59,7 +65,10 @@ public final class StateStore {
         changed.clear();
     }
 
-    /** Lets the state go, because another one is to come and needs its room. Wakes nobody. */
+    /**
+     * Discards the state to free memory for a snapshot that is about to be loaded. Wakes no
+     * queries.
+     */
     public void forget() {
         replacedBytes += ALL;
         current.set(State.empty());

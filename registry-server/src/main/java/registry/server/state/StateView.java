@@ -4,16 +4,17 @@ import org.jspecify.annotations.Nullable;
 import org.pcollections.PMap;
 import org.pcollections.PSortedMap;
 
-/** What can be read of a state, and of a command's changes on top of one. */
+/** Read access to a {@link State}, or to a state with the uncommitted changes of a {@link Tx}. */
 public interface StateView {
     PMap<TableDef<?>, Table<?>> tables();
 
     PSortedMap<String, Long> indexes();
 
-    /** See {@link State#time}. */
+    /** Returns the cluster time in milliseconds; see {@link State#time}. */
     long time();
 
-    @SuppressWarnings("unchecked") // Each table is put under its own definition.
+    @SuppressWarnings(
+            "unchecked") // Each table is stored under its own definition, so the row types match.
     default <R> Table<R> table(TableDef<R> def) {
         Table<?> table = tables().get(def);
         return table == null ? Table.empty(def) : (Table<R>) table;
@@ -23,7 +24,7 @@ public interface StateView {
         return table(def).get(key);
     }
 
-    /** When the scope last changed; 0 when it never did or has gone. */
+    /** Returns the index of the last change in a scope, or 0 if it never changed or was dropped. */
     default long index(String scope) {
         return indexes().getOrDefault(scope, 0L);
     }

@@ -11,14 +11,14 @@ import java.util.function.Consumer;
 import registry.api.json.Strings;
 
 /**
- * Queries that wait for a change below a path prefix. No thread waits here, and each is woken at
- * most once per registration.
+ * The registry of blocking queries, keyed by the path prefixes that they watch. A waiter is woken
+ * at most once per registered prefix, and must then register again.
  *
- * <p>A query registers <em>first</em> and reads the state afterwards: the read sees an earlier
- * commit, and a later commit finds the registration.
+ * <p>To avoid a lost wakeup, a query registers <em>first</em> and reads the state afterward: the
+ * read sees any earlier commit, and any later commit finds the registration.
  *
- * <p>One lock, held for memory only. A commit removes whole buckets under it; the consumer's
- * threads wake the waiters.
+ * <p>This class is thread-safe. Its lock guards only in-memory updates: a commit removes whole
+ * buckets of waiters under the lock, and they are woken outside it.
  */
 public final class StateWatches {
     private final Consumer<Set<Thread>> wake;
@@ -27,15 +27,16 @@ public final class StateWatches {
     private final TreeMap<String, Set<Thread>> buckets = new TreeMap<>();
 
     /**
-     * @param wake takes woken waiters, which are no longer registered under the prefix that woke
-     *     them, and hands them to other threads; called by the thread that applies commands; the
-     *     set is its own from then on
+     * Creates an empty registry.
+     *
+     * @param wake wakes a set of waiters that has been removed from the registry, and takes
+     *     ownership of the set. It is called on the state machine thread and must not block.
      */
     public StateWatches(Consumer<Set<Thread>> wake) {
         this.wake = wake;
     }
 
-    /** Registers the waiter under each prefix; again is the same. */
+    /** Registers the waiter under each prefix. Idempotent. */
     public synchronized void register(Collection<String> prefixes, Thread waiter) {
         for (String prefix : prefixes) {
             buckets.computeIfAbsent(prefix, first -> new HashSet<>()).add(waiter);
@@ -58,7 +59,10 @@ public final class StateWatches {
         }
     }
 
-    /** Wakes all queries: the state was replaced, or this server may no longer answer from it. */
+    /**
+     * Wakes all queries, for example because the state was replaced or this server can no longer
+     * serve them.
+     */
     public void wakeAll() {
         List<Set<Thread>> all;
         synchronized (this) {
@@ -81,8 +85,8 @@ public final class StateWatches {
                     touched.add(buckets.remove(prefix));
                     prefix = buckets.lowerKey(prefix);
                 } else {
-                    // The other prefixes of the path are no longer than what the two have in
-                    // common.
+                    // Any other registered prefix of the path is no longer than the common prefix
+                    // of these two.
                     prefix = buckets.floorKey(Strings.commonPrefix(path, prefix));
                 }
             }

@@ -15,8 +15,8 @@ import org.pcollections.PSortedMap;
 import org.pcollections.TreePMap;
 
 /**
- * The rows of one table at one moment, by primary key and by each grouping. They never change; a
- * table with hidden rows remembers whether one of them was asked for.
+ * The immutable rows of one table, by primary key and by each secondary index. A {@linkplain
+ * #filtered filtered} view also records whether a read has skipped a hidden row.
  */
 public final class Table<R> {
     private final TableDef<R> def;
@@ -24,7 +24,7 @@ public final class Table<R> {
     private final List<PSortedMap<String, PSortedMap<String, R>>> groups;
     private final @Nullable Predicate<R> visible;
 
-    /** Whether a row was asked for that is not shown. */
+    /** Whether a read has skipped a hidden row. */
     private volatile boolean hiding;
 
     private record Largest(String prefix, long number) {}
@@ -42,17 +42,17 @@ public final class Table<R> {
         this.visible = visible;
     }
 
-    /** This table for reading, without the rows that {@code shown} does not take. */
+    /** Returns a view of this table that hides the rows that do not match {@code isVisible}. */
     public Table<R> only(Predicate<R> shown) {
         return new Table<>(def, rows, groups, shown);
     }
 
-    /** Whether what was read of it lacks rows that others see. */
+    /** Returns whether a read of this view has skipped a hidden row. */
     boolean hasHidden() {
         return hiding;
     }
 
-    /** Returns whether the reader sees the row, and notes when not. */
+    /** Returns whether a row is visible, and records it if not. */
     private boolean checkShown(R row) {
         if (visible == null || visible.test(row)) {
             return true;
@@ -105,22 +105,23 @@ public final class Table<R> {
         return row == null || checkShown(row) ? row : null;
     }
 
-    /** All rows by primary key, in the table's order. */
+    /** Returns all rows by primary key, in the table's order. */
     public PSortedMap<String, R> rows() {
         return shown(rows);
     }
 
     /**
-     * The rows whose primary key begins with {@code prefix}, in the table's order, as a new list.
+     * Returns a new list of the rows whose primary key starts with {@code prefix}, in the table's
+     * order.
      */
     public List<R> below(String prefix) {
         return viewBelow(prefix).stream().toList();
     }
 
     /**
-     * The same rows, looked up each time that somebody iterates: many readers of a large table need
-     * no copies of it. {@code size} and {@code isEmpty} iterate, too, and so find out whether rows
-     * are hidden.
+     * Returns a lazy view of the rows whose primary key starts with {@code prefix}, so that
+     * concurrent readers of a large table need no copies. On a filtered table, {@code size} and
+     * {@code isEmpty} iterate over all these rows, and so detect hidden ones.
      */
     public Collection<R> viewBelow(String prefix) {
         PSortedMap<String, R> from = prefix.isEmpty() ? rows : rows.tailMap(prefix, true);
@@ -151,10 +152,11 @@ public final class Table<R> {
     }
 
     /**
-     * The largest number of a row below {@code prefix}; 0 without rows. The last result is kept:
-     * thousands may wait for the same rows.
+     * Returns the maximum of {@code number} over the rows whose key starts with {@code prefix}, or
+     * 0 if there are none. The last result is cached, because thousands of queries may watch the
+     * same prefix.
      *
-     * @param number the same function in each call
+     * @param number must be the same function in every call
      */
     public long largest(String prefix, ToLongFunction<R> number) {
         Largest last = largest;
@@ -169,7 +171,10 @@ public final class Table<R> {
         return last.number;
     }
 
-    /** The rows of one group by primary key; empty when there are none. */
+    /**
+     * Returns the rows with one value of a secondary index, by primary key. The map is empty if
+     * there are none.
+     */
     public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> grouping, String group) {
         PSortedMap<String, R> members = all(grouping).get(group);
         return members == null ? TreePMap.empty(def.order()) : shown(members);
@@ -194,7 +199,7 @@ public final class Table<R> {
         return groups.get(def.groupings().indexOf(grouping));
     }
 
-    /** The table with the row in the place of any other of its key. */
+    /** Returns a copy of this table with the row added, replacing any row with the same key. */
     Table<R> plus(R row) {
         return changed(def.key().apply(row), row);
     }
@@ -227,7 +232,10 @@ public final class Table<R> {
         return all.plus(group, before.plus(key, row));
     }
 
-    /** A group goes with its last row, so that names once seen do not pile up. */
+    /**
+     * Removes a row from a group, and the group with its last row so that empty groups do not
+     * accumulate.
+     */
     private static <R> PSortedMap<String, PSortedMap<String, R>> minus(
             PSortedMap<String, PSortedMap<String, R>> all, String group, String key) {
         PSortedMap<String, R> members = all.get(group);

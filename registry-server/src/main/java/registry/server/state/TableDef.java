@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param type the type of the rows, which snapshots contain as JSON
  * @param order the order of the primary keys
  * @param key returns a row's primary key
- * @param carrier null for a table that is local to this cluster: snapshot archives omit it, and a
- *     restore leaves it unchanged
+ * @param restoreMapper null for a table that is local to this cluster: snapshot archives omit it,
+ *     and a restore leaves it unchanged
  * @param scopes the index scopes that a restore always advances
  * @param featureLevel the {@linkplain FeatureLevels feature level} that introduced the table
  */
@@ -46,7 +46,7 @@ public record TableDef<R>(
         /**
          * Returns the row to store.
          *
-         * @param here the existing row with the same key, or null
+         * @param current the existing row with the same key, or null
          */
         R carry(R row, @Nullable R here, RestoreOffset into);
     }
@@ -65,15 +65,16 @@ public record TableDef<R>(
         return new TableDef<>(name, type, other, key, groupings, carrier, scopes, featureLevel);
     }
 
-    /** Returns this table as one that a later feature level introduced. */
+    /** Returns a copy of this definition that requires the given feature level. */
     public TableDef<R> sinceLevel(int level) {
         return new TableDef<>(name, type, order, key, groupings, carrier, scopes, level);
     }
 
     /**
-     * Returns this table as one that snapshot archives contain and a restore replaces.
+     * Returns a copy of this definition for a table that snapshot archives contain and a restore
+     * replaces.
      *
-     * @param reported the index scopes that a restore always advances
+     * @param advancedScopes the index scopes that a restore always advances
      */
     public TableDef<R> carriedBy(RestoreMapper<R> how, String... reported) {
         return new TableDef<>(

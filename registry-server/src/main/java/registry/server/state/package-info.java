@@ -1,4 +1,4 @@
-/** The state as a value: immutable tables, indexes and watches. */
+/** The replicated state: immutable tables, their indexes, and watches for blocking queries. */
 @NullMarked
 package registry.server.state;
 

@@ -89,7 +89,7 @@ class DedupTest {
     void whoWaitsForAllAnswersIsRefused() {
         assertThat(apply(id(RequestId.WINDOW, 1), 0, new Add("a"))).isEqualTo("0");
         assertThatThrownBy(() -> apply(id(RequestId.WINDOW + 1, 1), 0, new Add("b")))
-                .hasMessageContaining("waits for more than 1024 writes");
+                .hasMessageContaining("at most 1024 pending writes");
     }
 
     /** A new leader has it from the log, a newcomer from a snapshot. */
@@ -110,7 +110,7 @@ class DedupTest {
         }
         assertThat(client("c1").done()).hasSize(3);
         assertThatThrownBy(() -> apply(id(7, 7), 0, new Add("a7")))
-                .hasMessageContaining("too late");
+                .hasMessageContaining("stale write rejected");
         assertThat(applied()).isEqualTo(10);
     }
 
@@ -124,9 +124,9 @@ class DedupTest {
     @Test
     void extremeNumbersDoNotBypassTheWindow() {
         assertThatThrownBy(() -> apply(id(5_000, Long.MIN_VALUE), 0, new Add("a")))
-                .hasMessageContaining("waits for more than");
+                .hasMessageContaining("pending writes");
         assertThatThrownBy(() -> apply(id(Long.MIN_VALUE, 1), 0, new Add("a")))
-                .hasMessageContaining("waits for more than");
+                .hasMessageContaining("pending writes");
     }
 
     @Test
@@ -209,7 +209,7 @@ class DedupTest {
     @Test
     void retryThatExpectsAnotherResultTypeReportsLostResult() {
         apply(id(1, 1), 0, _ -> 7, ResultType.INTEGER);
-        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a"))).hasMessageContaining("is lost");
+        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a"))).hasMessageContaining("was lost");
         assertThat(DedupTable.outcome(state, id(1, 1))).isPresent();
         assertThat(DedupTable.outcome(state, id(2, 1))).isEmpty();
         assertThat(DedupTable.outcome(state, new RequestId("c2", 1, 1))).isEmpty();

@@ -61,6 +61,6 @@ class CommandCodecTest {
                         0,
                         0);
         unknown[18 + 1 + 1 + 20] = 77;
-        assertThat(CommandCodec.unreadable(unknown)).contains("unknown type 77");
+        assertThat(CommandCodec.unreadable(unknown)).contains("unknown command type 77");
     }
 }

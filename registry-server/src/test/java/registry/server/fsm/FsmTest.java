@@ -43,7 +43,7 @@ class FsmTest {
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
         assertThat(halted)
                 .containsExactly(
-                        "command 7 cannot be read: it has version 2, this program reads 1");
+                        "command 7 cannot be read: unsupported format version 2, expected 1");
     }
 
     @Test
@@ -91,7 +91,7 @@ class FsmTest {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[1] = 99;
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
-        assertThat(halted).containsExactly("command 7 cannot be read: it has the unknown type 99");
+        assertThat(halted).containsExactly("command 7 cannot be read: unknown command type 99");
     }
 
     @Test

@@ -35,7 +35,7 @@ import registry.server.txn.TxnOp;
 class MemoryAdmissionControlTest {
     private static final long MB = 1 << 20;
     private static final String SESSION = "8fb8ad42-3ab8-4a5c-9ff1-1ba3c1f6a2ab";
-    private static final String NO_ROOM = "no room for more data in the heap of server ";
+    private static final String NO_ROOM = "not enough heap memory on server ";
 
     private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
     private final Fsm fsm =
@@ -102,7 +102,7 @@ class MemoryAdmissionControlTest {
     @Test
     void aFullHeapRefusesWhatIsNewAndTakesTheRest() {
         live = 31 * MB;
-        refused(set("new", 1), "\"n1\": delete some, or set REGISTRY_HEAP=128m there");
+        refused(set("new", 1), "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         refused(service("web2", "passing", ""), "\"n1\"");
         refused(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"), "\"n1\"");
 
@@ -146,7 +146,9 @@ class MemoryAdmissionControlTest {
     void keysLeaveRoomForRegistrations() {
         live = 26 * MB;
         limit.propose(set("new", 700_000));
-        refused(set("newer", 700_000), "\"n1\": delete some, or set REGISTRY_HEAP=128m there");
+        refused(
+                set("newer", 700_000),
+                "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         limit.propose(service("web2", "passing", ""));
         limit.propose(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"));
         // Whoever has too many already goes on.
@@ -184,7 +186,7 @@ class MemoryAdmissionControlTest {
         live = 29 * MB;
         refused(
                 new RestoreOp.Commit("r", 1),
-                "\"n1\": delete some, or set REGISTRY_HEAP=128m there");
+                "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         live = 20 * MB;
         assertThat(limit.propose(new RestoreOp.Commit("r", 1))).isEqualTo(true);
     }

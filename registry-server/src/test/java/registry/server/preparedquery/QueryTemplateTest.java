@@ -88,10 +88,10 @@ class QueryTemplateTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "${name.full|Bad format '${name.full' in Service.Tags[0]: \"${\" without its \"}\"",
-                "${name}|Bad format '${name}' in Service.Tags[0]: \"name\" is none of name.full, name.prefix, name.suffix, match(N), agent.segment",
-                "${1+1}|Bad format '${1+1}' in Service.Tags[0]: \"1+1\" is none of name.full, name.prefix, name.suffix, match(N), agent.segment",
-                "${match(99999999999)}|Bad format '${match(99999999999)}' in Service.Tags[0]: \"match(99999999999)\" is none of name.full, name.prefix, name.suffix, match(N), agent.segment",
+                "${name.full|Bad format '${name.full' in Service.Tags[0]: \"${\" has no closing \"}\"",
+                "${name}|Bad format '${name}' in Service.Tags[0]: unknown variable \"name\", expected name.full, name.prefix, name.suffix, match(N) or agent.segment",
+                "${1+1}|Bad format '${1+1}' in Service.Tags[0]: unknown variable \"1+1\", expected name.full, name.prefix, name.suffix, match(N) or agent.segment",
+                "${match(99999999999)}|Bad format '${match(99999999999)}' in Service.Tags[0]: unknown variable \"match(99999999999)\", expected name.full, name.prefix, name.suffix, match(N) or agent.segment",
             })
     void whatCannotBeFilledInIsRefused(String text, String why) {
         PreparedQuery query =
@@ -129,6 +129,6 @@ class QueryTemplateTest {
         List<String> tags = Collections.nCopies(257, "\"${name.full}\"");
         PreparedQuery query = query("", "", "\"Service\":\"s\",\"Tags\":" + tags);
         assertThatThrownBy(() -> QueryTemplate.compile(query))
-                .hasMessage("failed compiling template: more than 256 places to be filled in");
+                .hasMessage("failed compiling template: more than 256 template variables");
     }
 }
