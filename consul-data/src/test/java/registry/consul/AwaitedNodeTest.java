@@ -25,7 +25,7 @@ class AwaitedNodeTest {
 
     @TempDir private Path dir;
 
-    private static ConditionFactory soon() {
+    private static ConditionFactory eventually() {
         return await().atMost(Duration.ofSeconds(60));
     }
 
@@ -33,12 +33,13 @@ class AwaitedNodeTest {
      * Imports a Consul snapshot with the agents n1 and n2. The node n2 has the service web and
      * holds a lock.
      */
-    private ConsulState.Imported twoAgents() throws Exception {
+    private ConsulState.Imported importTwoAgents() throws Exception {
         Path file = dir.resolve("consul.snap");
         try (var old = new TestServer(dir.resolve("old"))) {
             old.members.put("n1", "10.0.0.1", 8300, MembershipView.State.ALIVE);
             old.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, OLD_ID);
-            soon().until(() -> old.text("GET /v1/health/node/", "n2").contains("\"passing\""));
+            eventually()
+                    .until(() -> old.text("GET /v1/health/node/", "n2").contains("\"passing\""));
             old.register(
                     "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Address\":\"10.0.0.2\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}");
             String session =
@@ -55,32 +56,34 @@ class AwaitedNodeTest {
      * Advances the clock and waits for two member reconciliations by the leader. They are triggered
      * by a new member that first joins and then fails.
      */
-    private static void pass(TestServer test, Duration time, String newcomer) {
+    private static void advanceAndReconcile(TestServer test, Duration time, String newMember) {
         test.nanos.addAndGet(time.toNanos());
-        test.members.put(newcomer, "10.0.1.1", 0, MembershipView.State.ALIVE);
-        soon().until(() -> test.text("GET /v1/health/node/", newcomer).contains("\"passing\""));
-        test.members.put(newcomer, "10.0.1.1", 0, MembershipView.State.FAILED);
-        soon().until(() -> test.text("GET /v1/health/node/", newcomer).contains("\"critical\""));
+        test.members.put(newMember, "10.0.1.1", 0, MembershipView.State.ALIVE);
+        eventually()
+                .until(() -> test.text("GET /v1/health/node/", newMember).contains("\"passing\""));
+        test.members.put(newMember, "10.0.1.1", 0, MembershipView.State.FAILED);
+        eventually()
+                .until(() -> test.text("GET /v1/health/node/", newMember).contains("\"critical\""));
     }
 
-    private TestServer restored() throws Exception {
+    private TestServer startRestoredServer() throws Exception {
         var test = new TestServer(dir.resolve("new"));
         test.members.put("n1", "10.0.0.1", 8300, MembershipView.State.ALIVE);
-        soon().until(() -> test.text("GET /v1/health/node/", "n1").contains("\"passing\""));
-        ConsulFiles.restore(test, twoAgents());
-        pass(test, Duration.ZERO, "a");
+        eventually().until(() -> test.text("GET /v1/health/node/", "n1").contains("\"passing\""));
+        ConsulFiles.restore(test, importTwoAgents());
+        advanceAndReconcile(test, Duration.ZERO, "a");
         return test;
     }
 
     @Test
-    void withoutItsAgentItGoesWithItsLocks() throws Exception {
-        try (TestServer test = restored()) {
-            pass(test, Duration.ofMinutes(9), "b");
+    void removesNodeAndReleasesLocksWhenAgentDoesNotRejoin() throws Exception {
+        try (TestServer test = startRestoredServer()) {
+            advanceAndReconcile(test, Duration.ofMinutes(9), "b");
             assertThat(test.text("GET /v1/health/node/", "n2")).contains("\"passing\"");
             assertThat(test.text("GET /v1/catalog/services", "")).contains("\"web\"");
             assertThat(test.text("GET /v1/kv/", "lock")).contains("\"Session\"");
-            pass(test, Duration.ofMinutes(2), "c");
-            soon().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
+            advanceAndReconcile(test, Duration.ofMinutes(2), "c");
+            eventually().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
             assertThat(test.text("GET /v1/catalog/services", "")).doesNotContain("\"web\"");
             assertThat(test.text("GET /v1/kv/", "lock")).doesNotContain("\"Session\"");
             assertThat(test.text("GET /v1/catalog/node/", "n1")).contains("10.0.0.1");
@@ -88,18 +91,19 @@ class AwaitedNodeTest {
     }
 
     @Test
-    void itsAgentMayReturnUnderANewId() throws Exception {
-        try (TestServer test = restored()) {
+    void keepsNodeWhenAgentRejoinsWithNewId() throws Exception {
+        try (TestServer test = startRestoredServer()) {
             test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NEW_ID);
-            soon().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(NEW_ID));
-            pass(test, Duration.ofMinutes(11), "b");
+            eventually().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(NEW_ID));
+            advanceAndReconcile(test, Duration.ofMinutes(11), "b");
             assertThat(test.text("GET /v1/health/node/", "n2")).contains("\"passing\"");
             assertThat(test.text("GET /v1/kv/", "lock")).contains("\"Session\"");
             // After it has rejoined, the node is treated like any other member.
             test.members.forget("n2");
-            pass(test, Duration.ZERO, "c");
-            pass(test, Duration.ofSeconds(61), "d");
-            soon().until(() -> test.text("GET /v1/health/node/", "n2").contains("\"critical\""));
+            advanceAndReconcile(test, Duration.ZERO, "c");
+            advanceAndReconcile(test, Duration.ofSeconds(61), "d");
+            eventually()
+                    .until(() -> test.text("GET /v1/health/node/", "n2").contains("\"critical\""));
         }
     }
 }

@@ -29,7 +29,7 @@ class ConsulExportTest {
      * Row types that servers generate themselves, and that a snapshot therefore does not have to
      * contain.
      */
-    private static final List<MessageType> OWN =
+    private static final List<MessageType> SERVER_GENERATED_TYPES =
             List.of(
                     MessageType.AUTOPILOT,
                     MessageType.INDEX,
@@ -39,11 +39,11 @@ class ConsulExportTest {
 
     @TempDir private Path dir;
 
-    private Path exported(Path from) throws IOException {
-        var ours = new ByteArrayOutputStream();
-        ConsulFiles.convert(from).writeTo(ours);
+    private Path importAndExport(Path from) throws IOException {
+        var registrySnapshot = new ByteArrayOutputStream();
+        ConsulFiles.convert(from).writeTo(registrySnapshot);
         Path file = dir.resolve("exported.snap");
-        ConsulExport.write(new ByteArrayInputStream(ours.toByteArray()), file);
+        ConsulExport.write(new ByteArrayInputStream(registrySnapshot.toByteArray()), file);
         return file;
     }
 
@@ -56,7 +56,7 @@ class ConsulExportTest {
         while (in.hasNext()) {
             int type = in.unpackInt();
             String row = type + " " + encoding(in, state);
-            if (!OWN.contains(MessageType.of(type))) {
+            if (!SERVER_GENERATED_TYPES.contains(MessageType.of(type))) {
                 rows.add(row);
             }
         }
@@ -72,17 +72,17 @@ class ConsulExportTest {
         int from = (int) in.getTotalReadBytes();
         switch (in.getNextFormat().getValueType()) {
             case MAP -> {
-                var members = new TreeMap<String, String>();
-                for (int left = in.unpackMapHeader(); left > 0; left--) {
+                var fields = new TreeMap<String, String>();
+                for (int remaining = in.unpackMapHeader(); remaining > 0; remaining--) {
                     String name = in.unpackString();
                     String value = encoding(in, all);
-                    members.put(name, name.matches("(Create|Modify)Index|Hash|Type") ? "" : value);
+                    fields.put(name, name.matches("(Create|Modify)Index|Hash|Type") ? "" : value);
                 }
-                return members.toString();
+                return fields.toString();
             }
             case ARRAY -> {
                 var elements = new ArrayList<String>();
-                for (int left = in.unpackArrayHeader(); left > 0; left--) {
+                for (int remaining = in.unpackArrayHeader(); remaining > 0; remaining--) {
                     elements.add(encoding(in, all));
                 }
                 return elements.toString();
@@ -97,9 +97,11 @@ class ConsulExportTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"plain", "acl"})
-    void theRowsAreThoseOfTheOriginal(String name) throws Exception {
+    void exportsSameRowsAsOriginal(String name) throws Exception {
         Path original = ConsulFiles.archive(name);
-        assertThat(rows(exported(original))).hasSizeGreaterThan(320).isEqualTo(rows(original));
+        assertThat(rows(importAndExport(original)))
+                .hasSizeGreaterThan(320)
+                .isEqualTo(rows(original));
     }
 
     /**
@@ -107,8 +109,8 @@ class ConsulExportTest {
      * too.
      */
     @Test
-    void membersStandInTheOrderOfTheOriginal() throws Exception {
-        assertThat(keys(exported(ConsulFiles.archive("plain"))))
+    void exportsFieldsInOriginalOrder() throws Exception {
+        assertThat(keys(importAndExport(ConsulFiles.archive("plain"))))
                 .isEqualTo(keys(ConsulFiles.archive("plain")));
     }
 
@@ -118,7 +120,7 @@ class ConsulExportTest {
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(archive)),
                 (type, value, bytes) -> {
-                    if (!OWN.contains(MessageType.of(type))) {
+                    if (!SERVER_GENERATED_TYPES.contains(MessageType.of(type))) {
                         List<String> names = new ArrayList<>();
                         value.fieldNames().forEachRemaining(names::add);
                         keys.putIfAbsent(MessageType.title(type), names);
@@ -131,20 +133,20 @@ class ConsulExportTest {
      * Rows that registry wrote have fields that Consul does not know. The export must omit them.
      */
     @Test
-    void aStateOfThisProgramHasTheMembersOfTheOriginal() throws Exception {
-        byte[] ours;
+    void exportsOnlyFieldsThatConsulKnows() throws Exception {
+        byte[] registrySnapshot;
         try (var test = new TestServer(dir)) {
             ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.archive("plain")));
             test.register(
                     "{\"Node\":\"here\",\"Address\":\"10.0.0.1\",\"Check\":{\"CheckID\":\"c\",\"Status\":\"passing\"}}");
-            ours = ConsulFiles.save(test);
+            registrySnapshot = ConsulFiles.save(test);
         }
         Path file = dir.resolve("exported.snap");
-        ConsulExport.write(new ByteArrayInputStream(ours), file);
-        assertThat(checkMembers(file)).isEqualTo(checkMembers(ConsulFiles.archive("plain")));
+        ConsulExport.write(new ByteArrayInputStream(registrySnapshot), file);
+        assertThat(checkFieldNames(file)).isEqualTo(checkFieldNames(ConsulFiles.archive("plain")));
     }
 
-    private static Set<String> checkMembers(Path archive) throws IOException {
+    private static Set<String> checkFieldNames(Path archive) throws IOException {
         var names = new TreeSet<String>();
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(archive)),
@@ -154,8 +156,8 @@ class ConsulExportTest {
     }
 
     @Test
-    void anExportedArchiveIsWhole() throws Exception {
-        Path file = exported(ConsulFiles.archive("plain"));
+    void exportsCompleteArchiveAndRemovesTemporaryFiles() throws Exception {
+        Path file = importAndExport(ConsulFiles.archive("plain"));
         ConsulState read = ConsulState.open(file);
         assertThat(read.meta().version()).isEqualTo(1);
         assertThat(read.meta().json().path("Size").longValue())

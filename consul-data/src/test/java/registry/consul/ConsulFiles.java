@@ -65,8 +65,8 @@ final class ConsulFiles {
     }
 
     /** Returns a recorded Consul response, normalized by {@link #comparable}. */
-    static JsonNode answer(String name, String question) throws IOException {
-        Path file = DIRECTORY.resolve(name + "-answers").resolve(question + ".json");
+    static JsonNode recordedResponse(String name, String request) throws IOException {
+        Path file = DIRECTORY.resolve(name + "-answers").resolve(request + ".json");
         return comparable(Json.tree(Files.readAllBytes(file)));
     }
 
@@ -75,17 +75,17 @@ final class ConsulFiles {
      * purpose, and converts {@code Flags} to floating point, because the recorded values were
      * rounded that way.
      */
-    static JsonNode comparable(JsonNode answer) {
-        for (JsonNode each : answer) {
-            comparable(each);
+    static JsonNode comparable(JsonNode response) {
+        for (JsonNode child : response) {
+            comparable(child);
         }
-        if (answer instanceof ObjectNode row) {
+        if (response instanceof ObjectNode row) {
             row.remove("ModifyIndex");
             if (row.has("Flags")) {
                 row.put("Flags", row.path("Flags").doubleValue());
             }
         }
-        return answer;
+        return response;
     }
 
     static ConsulState.Imported convert(Path from) throws IOException {

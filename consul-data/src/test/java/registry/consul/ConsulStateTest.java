@@ -36,8 +36,9 @@ import registry.server.config.AclConfig;
 class ConsulStateTest {
     @TempDir private Path dir;
 
-    private static void hasTheAnswersOf(String name, TestServer test) throws IOException {
-        var questions =
+    private static void assertResponsesMatchConsul(String name, TestServer test)
+            throws IOException {
+        var responses =
                 Map.of(
                         "catalog_nodes", test.text("GET /v1/catalog/nodes", ""),
                         "catalog_services", test.text("GET /v1/catalog/services", ""),
@@ -46,21 +47,21 @@ class ConsulStateTest {
                         "kv__recurse", test.text("GET /v1/kv/", "", "recurse"),
                         "query", test.text("GET /v1/query", ""),
                         "session_list", test.text("GET /v1/session/list", ""));
-        for (Map.Entry<String, String> question : questions.entrySet()) {
-            JsonNode here = ConsulFiles.comparable(Json.tree(question.getValue().getBytes()));
-            assertThat((Object) here)
-                    .as(question.getKey())
-                    .isEqualTo(ConsulFiles.answer(name, question.getKey()));
+        for (Map.Entry<String, String> response : responses.entrySet()) {
+            JsonNode actual = ConsulFiles.comparable(Json.tree(response.getValue().getBytes()));
+            assertThat((Object) actual)
+                    .as(response.getKey())
+                    .isEqualTo(ConsulFiles.recordedResponse(name, response.getKey()));
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"plain", "acl"})
-    void anArchiveGivesTheAnswersOfItsConsul(String name) throws Exception {
+    void importedArchiveMatchesConsulResponses(String name) throws Exception {
         try (var test = new TestServer(dir)) {
             test.put("before", "goes");
             ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.archive(name)));
-            hasTheAnswersOf(name, test);
+            assertResponsesMatchConsul(name, test);
             assertThat(test.text("GET /v1/kv/", "app/config/flags"))
                     .contains("\"Flags\":16210313421097356768");
         }
@@ -68,15 +69,15 @@ class ConsulStateTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"plain", "acl"})
-    void aDataDirectoryGivesTheSame(String name) throws Exception {
+    void importedDataDirectoryMatchesConsulResponses(String name) throws Exception {
         try (var test = new TestServer(dir)) {
             ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.dataDir(name, dir)));
-            hasTheAnswersOf(name, test);
+            assertResponsesMatchConsul(name, test);
         }
     }
 
     @Test
-    void theLogAloneGivesTheSame() throws Exception {
+    void importsFromRaftLogWithoutSnapshot() throws Exception {
         Path data = ConsulFiles.dataDir("plain", dir);
         try (var snapshots = Files.list(data.resolve("raft/snapshots"))) {
             for (Path snapshot : snapshots.toList()) {
@@ -85,12 +86,12 @@ class ConsulStateTest {
         }
         try (var test = new TestServer(dir)) {
             ConsulFiles.restore(test, ConsulFiles.convert(data));
-            hasTheAnswersOf("plain", test);
+            assertResponsesMatchConsul("plain", test);
         }
     }
 
     @Test
-    void tokensPoliciesAndRolesAreThoseOfTheirConsul() throws Exception {
+    void importsTokensPoliciesAndRoles() throws Exception {
         for (Path from :
                 List.of(ConsulFiles.archive("acl"), ConsulFiles.dataDir("acl", dir.resolve("c")))) {
             try (var test =
@@ -110,17 +111,17 @@ class ConsulStateTest {
                             return true;
                         });
                 String management = "token=11111111-2222-4333-8444-555555555555";
-                for (var question :
+                for (var request :
                         Map.of(
                                         "tokens", "GET /v1/acl/tokens",
                                         "policies", "GET /v1/acl/policies",
                                         "roles", "GET /v1/acl/roles")
                                 .entrySet()) {
-                    String here = test.text(question.getValue(), "", management);
-                    assertThat(rows(ConsulFiles.comparable(Json.tree(here.getBytes(UTF_8)))))
-                            .as(question.getKey())
+                    String actual = test.text(request.getValue(), "", management);
+                    assertThat(rows(ConsulFiles.comparable(Json.tree(actual.getBytes(UTF_8)))))
+                            .as(request.getKey())
                             .containsExactlyInAnyOrderElementsOf(
-                                    rows(ConsulFiles.answer("acl", question.getKey())));
+                                    rows(ConsulFiles.recordedResponse("acl", request.getKey())));
                 }
             }
         }
@@ -141,7 +142,7 @@ class ConsulStateTest {
     }
 
     @Test
-    void theReportSaysWhatWasTakenAndWhatNot() throws Exception {
+    void reportCountsImportedRows() throws Exception {
         assertThat(ConsulFiles.convert(ConsulFiles.archive("plain")).report().text())
                 .isEqualTo(
                         "Imported from Consul: keys: 308, nodes whose agents have not joined yet: 1, nodes without an agent: 1,"
@@ -151,7 +152,7 @@ class ConsulStateTest {
     }
 
     @Test
-    void rowsAreDecodedUnderConsulsNames() throws Exception {
+    void decodesRowsWithConsulFieldNames() throws Exception {
         List<String> lines = new ArrayList<>();
         ConsulState.open(ConsulFiles.archive("plain")).decode(line -> lines.add(line.toString()));
         assertThat(lines.getFirst())
@@ -163,26 +164,26 @@ class ConsulStateTest {
                                 + "\"ModifyIndex\":11,\"Session\":\"\",\"Value\":\"AAH//mJpbmFyeQo=\"}}");
     }
 
-    private Path changed(byte[] bytes) throws IOException {
+    private Path writeArchive(byte[] bytes) throws IOException {
         return Files.write(Files.createTempFile(dir, "changed", ".snap"), bytes);
     }
 
     @Test
-    void aDamagedArchiveIsNamedSo() throws Exception {
-        byte[] whole = Files.readAllBytes(ConsulFiles.archive("plain"));
-        for (int length : new int[] {600, whole.length / 2, whole.length - 1}) {
-            Path cut = changed(Arrays.copyOf(whole, length));
-            assertThat(ConsulState.isAt(cut)).isTrue();
-            assertThatThrownBy(() -> ConsulState.open(cut))
+    void rejectsTruncatedOrCorruptArchive() throws Exception {
+        byte[] original = Files.readAllBytes(ConsulFiles.archive("plain"));
+        for (int length : new int[] {600, original.length / 2, original.length - 1}) {
+            Path truncated = writeArchive(Arrays.copyOf(original, length));
+            assertThat(ConsulState.isAt(truncated)).isTrue();
+            assertThatThrownBy(() -> ConsulState.open(truncated))
                     .hasMessageStartingWith("the Consul snapshot is truncated");
         }
-        for (int at = 400; at < whole.length - 8; at += 401) {
-            byte[] flipped = whole.clone();
-            flipped[at] ^= 4;
-            Path damaged = changed(flipped);
+        for (int offset = 400; offset < original.length - 8; offset += 401) {
+            byte[] flipped = original.clone();
+            flipped[offset] ^= 4;
+            Path damaged = writeArchive(flipped);
             if (ConsulState.isAt(damaged)) {
                 assertThatThrownBy(() -> ConsulState.open(damaged))
-                        .as("byte %d", at)
+                        .as("byte %d", offset)
                         .isInstanceOf(IOException.class)
                         .hasMessageMatching(
                                 "the Consul snapshot is (corrupt|truncated): .*|not a Consul snapshot: .*");
@@ -192,7 +193,7 @@ class ConsulStateTest {
 
     /** Simulates a manual edit: the gzip stream is valid, but the contents have changed. */
     @Test
-    void aChangedContentIsFoundByItsChecksum() throws Exception {
+    void detectsModifiedContentsByChecksum() throws Exception {
         byte[] tar;
         try (var in = new GZIPInputStream(Files.newInputStream(ConsulFiles.archive("plain")))) {
             tar = in.readAllBytes();
@@ -202,21 +203,21 @@ class ConsulStateTest {
         try (var zipped = new GZIPOutputStream(out)) {
             zipped.write(tar);
         }
-        Path edited = changed(out.toByteArray());
+        Path edited = writeArchive(out.toByteArray());
         assertThatThrownBy(() -> ConsulState.open(edited))
                 .hasMessage(
                         "the Consul snapshot is corrupt: the checksum of state.bin does not match");
     }
 
     @Test
-    void anotherTarIsNoSnapshot() {
+    void rejectsUnrelatedTarArchive() {
         Path other = Path.of("src/test/resources/consul/plain-data-dir.tar.gz");
         assertThatThrownBy(() -> ConsulState.open(other))
                 .hasMessageStartingWith("not a Consul snapshot: unexpected file \"");
     }
 
     @Test
-    void whatDoesNotFitIntoMemoryIsRefused() throws Exception {
+    void rejectsStateThatExceedsHeap() throws Exception {
         ConsulState.requireEnoughHeap(100L << 20, 256L << 20);
         assertThatThrownBy(() -> ConsulState.requireEnoughHeap(200L << 20, 256L << 20))
                 .hasMessageEndingWith("REGISTRY_HEAP=600m");
@@ -224,7 +225,7 @@ class ConsulStateTest {
 
     /** Nomad, for example, uses the same archive format. */
     @Test
-    void theStateOfAnotherProgramIsNoSnapshotOfConsul() {
+    void rejectsSnapshotOfAnotherProduct() {
         assertThatThrownBy(() ->
                         StateFile.read(
                                 new ByteArrayInputStream(new byte[] {(byte) 0x80, 1}),

@@ -27,7 +27,7 @@ class DamagedDataTest {
         void run() throws IOException;
     }
 
-    private static boolean goesWell(int round, Attempt attempt) {
+    private static boolean succeeds(int round, Attempt attempt) {
         try {
             attempt.run();
             return true;
@@ -39,16 +39,16 @@ class DamagedDataTest {
         }
     }
 
-    private static byte[] damaged(byte[] whole, Random random) {
-        byte[] damaged = whole.clone();
+    private static byte[] corrupt(byte[] original, Random random) {
+        byte[] corrupted = original.clone();
         for (int n = 1 + random.nextInt(3); n > 0; n--) {
-            damaged[random.nextInt(damaged.length)] = (byte) random.nextInt(256);
+            corrupted[random.nextInt(corrupted.length)] = (byte) random.nextInt(256);
         }
-        return damaged;
+        return corrupted;
     }
 
     @Test
-    void aDamagedLog() throws Exception {
+    void throwsOnlyIoExceptionForCorruptRaftLog() throws Exception {
         Path data = ConsulFiles.dataDir("plain", dir);
         Path log = data.resolve("raft/raft.db");
         try (var snapshots = Files.walk(data.resolve("raft/snapshots"))) {
@@ -56,38 +56,38 @@ class DamagedDataTest {
                 Files.delete(file);
             }
         }
-        byte[] whole = Files.readAllBytes(log);
+        byte[] original = Files.readAllBytes(log);
         var random = new Random(SEED);
-        int read = 0;
+        int successes = 0;
         for (int round = 0; round < ROUNDS; round++) {
-            Files.write(log, damaged(whole, random));
-            read += goesWell(round, () -> ConsulFiles.convert(data)) ? 1 : 0;
+            Files.write(log, corrupt(original, random));
+            successes += succeeds(round, () -> ConsulFiles.convert(data)) ? 1 : 0;
         }
-        assertThat(read).isPositive();
+        assertThat(successes).isPositive();
     }
 
     @Test
-    void aDamagedState() throws Exception {
-        byte[] whole = ConsulFiles.state(ConsulFiles.archive("plain"));
+    void throwsOnlyIoExceptionForCorruptStateFile() throws Exception {
+        byte[] original = ConsulFiles.state(ConsulFiles.archive("plain"));
         var random = new Random(SEED);
-        int read = 0;
+        int successes = 0;
         for (int round = 0; round < ROUNDS; round++) {
-            byte[] damaged = damaged(whole, random);
-            read +=
-                    goesWell(
+            byte[] corrupted = corrupt(original, random);
+            successes +=
+                    succeeds(
                                     round,
                                     () -> {
                                         var rows =
                                                 new SnapshotImporter(
                                                         1, "dc1", new TreeMap<String, Integer>());
                                         StateFile.read(
-                                                new ByteArrayInputStream(damaged),
+                                                new ByteArrayInputStream(corrupted),
                                                 (type, value, bytes) -> rows.add(type, value));
                                         rows.state();
                                     })
                             ? 1
                             : 0;
         }
-        assertThat(read).isBetween(1, ROUNDS - 1);
+        assertThat(successes).isBetween(1, ROUNDS - 1);
     }
 }

@@ -227,7 +227,7 @@ final class FuzzIT {
             this.knownErrors = knownErrors;
         }
 
-        void validate(FuzzInputs.Input input, RawHttp.Answer response) {
+        void validate(FuzzInputs.Input input, RawHttp.Response response) {
             sent.incrementAndGet();
             kinds.merge(input.kind(), 1, Integer::sum);
             statuses.merge(response.status(), 1, Integer::sum);
@@ -238,12 +238,12 @@ final class FuzzIT {
             }
         }
 
-        private String findFailure(FuzzInputs.Input input, RawHttp.Answer response) {
+        private String findFailure(FuzzInputs.Input input, RawHttp.Response response) {
             int status = response.status();
-            if (status == RawHttp.Answer.HANG) {
+            if (status == RawHttp.Response.HANG) {
                 return "hangs";
             }
-            if (status == RawHttp.Answer.NONE) {
+            if (status == RawHttp.Response.NONE) {
                 return input.wellFormed() ? "connection closed without a response" : null;
             }
             String sent = new String(input.bytes(), UTF_8);

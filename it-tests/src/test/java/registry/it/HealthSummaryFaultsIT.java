@@ -35,25 +35,25 @@ import registry.common.client.RegistryClient;
 @Timeout(180)
 @ExtendWith(NodeLogs.class)
 final class HealthSummaryFaultsIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int WARNING = 1;
     private static final int CRITICAL = 2;
     private static final int UNKNOWN = 3;
 
     private static Cluster cluster;
-    private static Node here;
-    private static Node other;
+    private static Node uiNode;
+    private static Node otherNode;
     private static Browser browser;
     private static HttpServer backend;
 
     /** The body of the 503 response from the backend of shop-1, or empty while it is healthy. */
-    private static volatile String trouble = "";
+    private static volatile String backendError = "";
 
     /** The latch that blocks the backend's responses, or null if they are not blocked. */
-    private static volatile CountDownLatch stuck;
+    private static volatile CountDownLatch responseLatch;
 
     @BeforeAll
-    static void start(@TempDir Path folder) throws Exception {
+    static void start(@TempDir Path directory) throws Exception {
         Browser.assumeInstalled();
         cluster =
                 Cluster.of(3)
@@ -62,25 +62,25 @@ final class HealthSummaryFaultsIT {
                         .onLoopback()
                         .start();
         cluster.awaitMembers(5);
-        here = cluster.node("c1");
-        other = cluster.node("c2");
+        uiNode = cluster.node("c1");
+        otherNode = cluster.node("c2");
         backend = backend();
         String check =
                 "\"Check\": {\"HTTP\": \"http://127.0.0.1:%d/\", \"Interval\": \"1s\", \"Timeout\": \"1s\"}";
-        service(here, "shop-1", "shop", check.formatted(backend.getAddress().getPort()));
-        service(
-                here,
+        registerService(uiNode, "shop-1", "shop", check.formatted(backend.getAddress().getPort()));
+        registerService(
+                uiNode,
                 "search",
                 "search",
                 "\"Check\": {\"CheckID\": \"disk\", \"TTL\": \"1h\", \"Status\": \"passing\"}");
-        service(other, "shop-2", "shop", "\"Tags\": []");
-        service(other, "zoo", "zoo", "\"Tags\": []");
-        browser = new Browser(folder);
+        registerService(otherNode, "shop-2", "shop", "\"Tags\": []");
+        registerService(otherNode, "zoo", "zoo", "\"Tags\": []");
+        browser = new Browser(directory);
     }
 
     @BeforeEach
-    void allIsWell() throws IOException {
-        browser.open(here.client().agent() + "/ui/");
+    void awaitHealthyCluster() throws IOException {
+        browser.open(uiNode.client().agent() + "/ui/");
         browser.awaitText("h1", "Cluster is healthy");
     }
 
@@ -110,10 +110,10 @@ final class HealthSummaryFaultsIT {
                 "/",
                 exchange -> {
                     try {
-                        if (stuck != null) {
-                            stuck.await();
+                        if (responseLatch != null) {
+                            responseLatch.await();
                         }
-                        byte[] body = trouble.getBytes(UTF_8);
+                        byte[] body = backendError.getBytes(UTF_8);
                         exchange.sendResponseHeaders(
                                 body.length == 0 ? 204 : 503, body.length == 0 ? -1 : body.length);
                         exchange.getResponseBody().write(body);
@@ -127,19 +127,20 @@ final class HealthSummaryFaultsIT {
     }
 
     private static String put(Node node, String path, String body) throws Exception {
-        RegistryClient.Response answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
-        assertThat(answer.isOk()).as(answer.text()).isTrue();
-        return answer.text();
+        RegistryClient.Response response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.isOk()).as(response.text()).isTrue();
+        return response.text();
     }
 
-    private static void service(Node node, String id, String name, String more) throws Exception {
+    private static void registerService(Node node, String id, String name, String extraFields)
+            throws Exception {
         put(
                 node,
                 "/v1/agent/service/register",
-                "{\"ID\": \"%s\", \"Name\": \"%s\", %s}".formatted(id, name, more));
+                "{\"ID\": \"%s\", \"Name\": \"%s\", %s}".formatted(id, name, extraFields));
     }
 
-    private static void maintain(Node node, String id, boolean on) throws Exception {
+    private static void setMaintenance(Node node, String id, boolean on) throws Exception {
         put(node, "/v1/agent/service/maintenance/" + id + "?reason=kernel+update&enable=" + on, "");
     }
 
@@ -148,117 +149,122 @@ final class HealthSummaryFaultsIT {
      *
      * @param details additional texts that the list of problems must contain
      */
-    private static void notice(String sentence, int exit, String... rows) throws IOException {
-        long begun = System.nanoTime();
-        browser.awaitText("h1", sentence);
-        System.out.printf("%5d ms: %s%n", (System.nanoTime() - begun) / 1_000_000, sentence);
-        for (String row : rows) {
-            browser.awaitText(".problem", row);
+    private static void awaitReported(String headline, int exit, String... details)
+            throws IOException {
+        long startNanos = System.nanoTime();
+        browser.awaitText("h1", headline);
+        System.out.printf("%5d ms: %s%n", (System.nanoTime() - startNanos) / 1_000_000, headline);
+        for (String detail : details) {
+            browser.awaitText(".problem", detail);
         }
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
-                    Launcher.Result status = here.cli("status");
-                    assertThat(status.all()).contains(sentence);
-                    List.of(rows).forEach(row -> assertThat(status.all()).contains(row));
+                    Launcher.Result status = uiNode.cli("status");
+                    assertThat(status.all()).contains(headline);
+                    List.of(details).forEach(detail -> assertThat(status.all()).contains(detail));
                     assertThat(status.exit()).isEqualTo(exit);
                 });
     }
 
     @Test
-    void aBackendAnswersWithAnErrorOrHangs() throws Exception {
-        trouble = "remaining connection slots are reserved";
-        notice("shop is degraded", WARNING, "1 of 2 instances passing", trouble);
-        trouble = "";
+    void reportsDegradedServiceWhenBackendFailsOrHangs() throws Exception {
+        backendError = "remaining connection slots are reserved";
+        awaitReported("shop is degraded", WARNING, "1 of 2 instances passing", backendError);
+        backendError = "";
         browser.awaitText("h1", "Cluster is healthy");
         browser.awaitText(".change", "Recovered after");
-        stuck = new CountDownLatch(1);
-        notice("shop is degraded", WARNING, "deadline exceeded");
-        stuck.countDown();
-        stuck = null;
+        responseLatch = new CountDownLatch(1);
+        awaitReported("shop is degraded", WARNING, "deadline exceeded");
+        responseLatch.countDown();
+        responseLatch = null;
     }
 
     @Test
-    void noInstanceIsLeft() throws Exception {
-        maintain(other, "shop-2", true);
-        notice(
+    void reportsServiceDownWhenNoInstanceIsAvailable() throws Exception {
+        setMaintenance(otherNode, "shop-2", true);
+        awaitReported(
                 "shop is partly in maintenance",
                 WARNING,
                 "kernel update",
                 "-disable -service=shop-2");
-        trouble = "out of memory";
-        notice("shop is down", CRITICAL, "0 of 2 instances passing, 1 in maintenance", trouble);
-        trouble = "";
-        maintain(here, "shop-1", true);
-        notice("shop is down", CRITICAL, "2 in maintenance");
-        maintain(here, "shop-1", false);
-        maintain(other, "shop-2", false);
+        backendError = "out of memory";
+        awaitReported(
+                "shop is down",
+                CRITICAL,
+                "0 of 2 instances passing, 1 in maintenance",
+                backendError);
+        backendError = "";
+        setMaintenance(uiNode, "shop-1", true);
+        awaitReported("shop is down", CRITICAL, "2 in maintenance");
+        setMaintenance(uiNode, "shop-1", false);
+        setMaintenance(otherNode, "shop-2", false);
     }
 
     @Test
-    void aCheckWarnsOrFlaps() throws Exception {
-        put(here, "/v1/agent/check/warn/disk?note=97+%25+full", "");
-        notice("search is degraded", WARNING, "97 % full");
-        put(here, "/v1/agent/check/pass/disk", "");
-        service(
-                here,
+    void reportsWarningAndFlappingChecks() throws Exception {
+        put(uiNode, "/v1/agent/check/warn/disk?note=97+%25+full", "");
+        awaitReported("search is degraded", WARNING, "97 % full");
+        put(uiNode, "/v1/agent/check/pass/disk", "");
+        registerService(
+                uiNode,
                 "nervous",
                 "nervous",
                 "\"Check\": {\"CheckID\": \"nerves\", \"TTL\": \"1h\", \"Status\": \"passing\"}");
         for (int i = 0; i < 4; i++) {
-            put(here, "/v1/agent/check/fail/nerves?note=503", "");
-            put(here, "/v1/agent/check/pass/nerves", "");
+            put(uiNode, "/v1/agent/check/fail/nerves?note=503", "");
+            put(uiNode, "/v1/agent/check/pass/nerves", "");
         }
-        notice("nervous is flapping", WARNING, "changes in a minute");
-        put(here, "/v1/agent/service/deregister/nervous", "");
+        awaitReported("nervous is flapping", WARNING, "changes in a minute");
+        put(uiNode, "/v1/agent/service/deregister/nervous", "");
     }
 
     @Test
-    void aNodeDies() throws Exception {
-        other.kill();
-        notice("zoo is down", CRITICAL, "c2 is unreachable", "registry force-leave c2");
+    void reportsAffectedServicesWhenNodeFails() throws Exception {
+        otherNode.kill();
+        awaitReported("zoo is down", CRITICAL, "c2 is unreachable", "registry force-leave c2");
         browser.awaitTexts(
                 ".effects a",
                 "zoo is down: 0 of 1 instance passing",
                 "shop is degraded: 1 of 2 instances passing");
-        assertThat(here.cli("status").all())
+        assertThat(uiNode.cli("status").all())
                 .contains("zoo is down; shop has fewer healthy instances");
-        other.restart();
+        otherNode.restart();
     }
 
     @Test
-    void theLoadBalancerAndItsCompanionDie() throws Exception {
+    void reportsStaleHaproxyWhenItsSessionEnds() throws Exception {
         String session =
-                put(here, "/v1/session/create", "{\"TTL\": \"1h\", \"LockDelay\": \"0s\"}")
+                put(uiNode, "/v1/session/create", "{\"TTL\": \"1h\", \"LockDelay\": \"0s\"}")
                         .replaceAll(".*\"ID\":\"([^\"]+).*", "$1")
                         .strip();
         String report =
                 "{\"node\": \"lb\", \"reportedAt\": \"%s\", \"services\": []}"
                         .formatted(Instant.now().minusSeconds(120));
-        put(here, "/v1/kv/registry-haproxy/lb/x?acquire=" + session, report);
+        put(uiNode, "/v1/kv/registry-haproxy/lb/x?acquire=" + session, report);
         browser.awaitText("h1", "Cluster is healthy");
-        assertThat(here.cli("session", "list").out()).contains(session, "registry-haproxy/lb/x");
-        assertThat(here.cli("session", "destroy", session).exit()).isZero();
-        notice("HAProxy on lb may be out of date", WARNING);
-        assertThat(here.cli("kv", "delete", "registry-haproxy/lb/x").exit()).isZero();
+        assertThat(uiNode.cli("session", "list").out()).contains(session, "registry-haproxy/lb/x");
+        assertThat(uiNode.cli("session", "destroy", session).exit()).isZero();
+        awaitReported("HAProxy on lb may be out of date", WARNING);
+        assertThat(uiNode.cli("kv", "delete", "registry-haproxy/lb/x").exit()).isZero();
     }
 
     @Test
-    void theLeaderDies() throws Exception {
+    void reportsReducedFailureToleranceWhenLeaderFails() throws Exception {
         Node leader = cluster.awaitLeader();
         leader.kill();
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .until(() -> {
-                    String said = here.cli("status").out();
-                    assertThat(said).doesNotContain(leader.name() + " is running");
-                    return said.contains("unreachable");
+                    String output = uiNode.cli("status").out();
+                    assertThat(output).doesNotContain(leader.name() + " is running");
+                    return output.contains("unreachable");
                 });
-        notice(
+        awaitReported(
                 leader.name() + " is unreachable",
                 WARNING,
                 "one more failure will cause a loss of quorum");
         browser.awaitText(".change", "Elected leader");
         browser.awaitText(".total", "No server can fail");
-        browser.open(here.client().agent() + "/ui/#/cluster");
+        browser.open(uiNode.client().agent() + "/ui/#/cluster");
         browser.awaitText(
                 "[aria-label=Servers] tbody tr:has(.critical) [data-label='Last contact']",
                 "Unknown");
@@ -266,53 +272,53 @@ final class HealthSummaryFaultsIT {
     }
 
     @Test
-    void mostServersDie() throws Exception {
+    void reportsLostQuorumWhenMajorityOfServersFails() throws Exception {
         List<Node> dead = cluster.servers().subList(0, 2);
         dead.forEach(Node::kill);
-        notice(
+        awaitReported(
                 "The cluster has no leader",
                 CRITICAL,
                 "1 of 3 servers is available, but a quorum requires 2. Servers s1 and s2 are unreachable");
         // Stale data remains available, even after the page is loaded again.
-        browser.open(here.client().agent() + "/ui/#/services");
+        browser.open(uiNode.client().agent() + "/ui/#/services");
         browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");
-        assertThat(here.cli("why", "search").all()).contains("no leader", "search is healthy");
-        await().atMost(PATIENCE)
+        assertThat(uiNode.cli("why", "search").all()).contains("no leader", "search is healthy");
+        await().atMost(TIMEOUT)
                 .until(() ->
                         cluster.node("s3").agent().log().contains("The cluster has no leader"));
         cluster.restart(dead);
     }
 
     @Test
-    void theAgentOfThePageFreezes() throws Exception {
-        here.pause();
+    void reportsUnresponsiveLocalAgent() throws Exception {
+        uiNode.pause();
         browser.awaitText("h1", "is not responding");
         browser.awaitText(".connection", "Stale");
-        assertThat(here.cli("status").exit()).isEqualTo(UNKNOWN);
-        here.resume();
+        assertThat(uiNode.cli("status").exit()).isEqualTo(UNKNOWN);
+        uiNode.resume();
     }
 
     @Test
-    void accessControlHidesAndRefuses() throws Exception {
-        try (AgentProcess guarded =
+    void requiresTokenAndReportsDeniedRegistration() throws Exception {
+        try (AgentProcess withAcls =
                 AgentProcess.agent()
                         .with("ui_config", Map.of("enabled", true))
                         .denyByDefault("initial_management", "root")
                         .with("service", Map.of("name", "web"))
                         .start()) {
-            browser.open("http://" + guarded.http() + "/ui/");
+            browser.open("http://" + withAcls.http() + "/ui/");
             browser.awaitText("h1", "Sign in");
-            Launcher.Result blind = guarded.cli("status");
-            assertThat(blind.exit()).isEqualTo(UNKNOWN);
-            assertThat(guarded.cli("members").err()).contains("set CONSUL_HTTP_TOKEN");
+            Launcher.Result withoutToken = withAcls.cli("status");
+            assertThat(withoutToken.exit()).isEqualTo(UNKNOWN);
+            assertThat(withAcls.cli("members").err()).contains("set CONSUL_HTTP_TOKEN");
             browser.tabTo("[name=token]");
             browser.type("root");
             browser.press("Enter");
             browser.awaitText("h1", "Failed to register service web on n1");
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(guarded.cli("status", "-token=root").all())
+                            assertThat(withAcls.cli("status", "-token=root").all())
                                     .contains("web on n1: permission denied"));
         }
     }

@@ -26,11 +26,10 @@ final class HostSettingsIT {
               {"id": "moved", "name": "moved", "tcp": "moved.test:8500", "interval": "1s"}]}
             """;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void settingsOfOtherProgramsReachChecksOnlyOldOnesAreAskedAndNamesAreLookedUpAgain()
-            throws Exception {
+    void checksInheritJavaOptionsAcceptLegacyTlsAndFollowDnsChanges() throws Exception {
         Sandbox sandbox;
         try {
             sandbox = Sandbox.open();
@@ -39,15 +38,15 @@ final class HostSettingsIT {
             Assumptions.abort(e.getMessage());
             return;
         }
-        Path file = Files.writeString(folder.resolve("checks.json"), DEFINITIONS);
-        Path log = folder.resolve("log");
+        Path file = Files.writeString(directory.resolve("checks.json"), DEFINITIONS);
+        Path log = directory.resolve("log");
         sandbox.sh("echo 127.0.0.1 moved.test >/etc/hosts");
-        Certificates own = Certificates.in(folder);
+        Certificates certificates = Certificates.in(directory);
         Process appliance =
                 sandbox.start(
                         "openssl s_server -accept 8443 -tls1 -cipher ALL:@SECLEVEL=0 -www -cert %s -key %s"
-                                .formatted(own.agent(), own.agentKey()),
-                        folder.resolve("appliance"));
+                                .formatted(certificates.agent(), certificates.agentKey()),
+                        directory.resolve("appliance"));
         Process agent =
                 sandbox.start(
                         "env JAVA_TOOL_OPTIONS=-XX:NoSuchFlag %s agent -dev -config-file %s"
@@ -87,28 +86,34 @@ final class HostSettingsIT {
             """;
 
     @Test
-    void checksRunAsItsStarterWouldRunThem() throws Exception {
+    void scriptChecksInheritSettingsOfParentProcess() throws Exception {
         Path probe = script("probe", PROBE);
-        Path consul = Files.createSymbolicLink(folder.resolve("consul"), Launcher.registry());
-        Path starter =
+        Path consul = Files.createSymbolicLink(directory.resolve("consul"), Launcher.registry());
+        Path wrapper =
                 script(
                         "starter",
                         // The launcher restores the default handling of these two signals, even
                         // under nohup.
                         "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT %s %s/wanted\nexec %s \"$@\"\n"
-                                .formatted(probe, folder, consul));
+                                .formatted(probe, directory, consul));
         var check =
-                Map.of("name", "c", "interval", "1s", "args", List.of("" + probe, folder + "/got"));
+                Map.of(
+                        "name",
+                        "c",
+                        "interval",
+                        "1s",
+                        "args",
+                        List.of("" + probe, directory + "/got"));
         try (AgentProcess agent =
                 AgentProcess.agent()
-                        .command(starter)
+                        .command(wrapper)
                         .with("enable_local_script_checks", true)
                         .with("check", check)
                         .with("log_json", true)
                         .start()) {
-            Path got = folder.resolve("got");
-            await().atMost(Duration.ofSeconds(60)).until(() -> Files.exists(got));
-            assertThat(got).hasSameTextualContentAs(folder.resolve("wanted"));
+            Path actual = directory.resolve("got");
+            await().atMost(Duration.ofSeconds(60)).until(() -> Files.exists(actual));
+            assertThat(actual).hasSameTextualContentAs(directory.resolve("wanted"));
             Path process = Path.of("/proc/" + agent.pid());
             assertThat(process.resolve("comm")).hasContent("consul");
             assertThat(Files.readString(process.resolve("cmdline")))
@@ -118,13 +123,13 @@ final class HostSettingsIT {
     }
 
     private Path script(String name, String text) throws IOException {
-        Path file = Files.writeString(folder.resolve(name), text);
+        Path file = Files.writeString(directory.resolve(name), text);
         assertThat(file.toFile().setExecutable(true)).isTrue();
         return file;
     }
 
     private static String checks(Sandbox sandbox, String path) {
-        String ask = "curl -s http://127.0.0.1:8500/v1/agent/checks | jq -r " + path;
-        return sandbox.sh(ask).out().strip();
+        String command = "curl -s http://127.0.0.1:8500/v1/agent/checks | jq -r " + path;
+        return sandbox.sh(command).out().strip();
     }
 }

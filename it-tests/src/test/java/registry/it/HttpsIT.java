@@ -21,11 +21,11 @@ import registry.common.client.RegistryClient;
  */
 final class HttpsIT {
     @Test
-    void commandsAndWatchesReachAnAgentWithoutPlainHttp(@TempDir Path folder) throws Exception {
-        Certificates certificates = Certificates.in(folder);
+    void commandsAndWatchesWorkWithoutPlainHttp(@TempDir Path directory) throws Exception {
+        Certificates certificates = Certificates.in(directory);
         int[] ports = Ports.free(6);
-        Path socket = folder.resolve("s");
-        Path watched = folder.resolve("watched");
+        Path socket = directory.resolve("s");
+        Path watched = directory.resolve("watched");
         var setup =
                 certificates
                         .addTo(AgentProcess.agent())
@@ -87,16 +87,17 @@ final class HttpsIT {
             secure.remove("CONSUL_CLIENT_CERT");
             secure.remove("CONSUL_CLIENT_KEY");
             secure.put("SSL_CERT_FILE", secure.remove("CONSUL_CACERT"));
-            Launcher.Result refused = registry(secure, "kv", "get", "a");
-            assertThat(refused.exit()).isEqualTo(1);
-            assertThat(refused.err()).contains("client certificate", "-client-cert", "-client-key");
+            Launcher.Result rejected = registry(secure, "kv", "get", "a");
+            assertThat(rejected.exit()).isEqualTo(1);
+            assertThat(rejected.err())
+                    .contains("client certificate", "-client-cert", "-client-key");
         }
     }
 
-    private static Launcher.Result registry(Map<String, String> variables, String... words) {
+    private static Launcher.Result registry(Map<String, String> variables, String... args) {
         var command = new ArrayList<String>();
         command.add(Launcher.registry().toString());
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         return Launcher.run(command, variables, "");
     }
 }

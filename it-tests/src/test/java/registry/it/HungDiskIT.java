@@ -36,14 +36,15 @@ final class HungDiskIT {
         String classPath = System.getProperty("java.class.path");
         Process test = new ProcessBuilder(java, "-cp", classPath, getClass().getName()).start();
         try {
-            Path folder = Path.of(test.inputReader().readLine());
+            Path mountPoint = Path.of(test.inputReader().readLine());
             Process writer =
-                    new ProcessBuilder(List.of("touch", folder.resolve("file").toString())).start();
+                    new ProcessBuilder(List.of("touch", mountPoint.resolve("file").toString()))
+                            .start();
             assertThat(writer.waitFor(300, TimeUnit.MILLISECONDS)).as("write finished").isFalse();
 
             test.destroyForcibly();
 
-            await().atMost(TIMEOUT).until(() -> !writer.isAlive() && !Files.exists(folder));
+            await().atMost(TIMEOUT).until(() -> !writer.isAlive() && !Files.exists(mountPoint));
         } finally {
             test.destroyForcibly();
         }

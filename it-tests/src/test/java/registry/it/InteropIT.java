@@ -18,13 +18,13 @@ import org.junit.jupiter.api.io.TempDir;
 final class InteropIT {
     private static final List<String> CLIENTS = List.of("kiwiproject", "ecwid", "vertx");
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void clientsOfOthersWorkUnmodified() throws Exception {
+    void thirdPartyClientsWorkUnmodified() throws Exception {
         var command = new ArrayList<>(List.of("dev/interop.sh"));
         command.addAll(CLIENTS);
-        Path output = folder.resolve("interop.log");
+        Path output = directory.resolve("interop.log");
         var builder =
                 new ProcessBuilder(command)
                         .directory(Path.of("..").toFile())
@@ -38,10 +38,10 @@ final class InteropIT {
             // The script stops its agent when it is terminated.
             run.destroy();
         }
-        String said = Files.readString(output, UTF_8);
-        assertThat(run.exitValue()).as(said).isZero();
+        String log = Files.readString(output, UTF_8);
+        assertThat(run.exitValue()).as(log).isZero();
         for (String client : CLIENTS) {
-            assertThat(said).containsPattern("(?m)^" + client + " +passed");
+            assertThat(log).containsPattern("(?m)^" + client + " +passed");
         }
     }
 }

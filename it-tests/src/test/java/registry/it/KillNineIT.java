@@ -21,27 +21,27 @@ import org.junit.jupiter.api.Test;
  * the restart.
  */
 final class KillNineIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** A check's status and the index of its last change. */
     private record CheckState(String status, long modifyIndex) {}
 
     @Test
-    void nothingAcknowledgedIsLost() throws Exception {
-        killAgainAndAgain(round -> round < 2);
+    void keepsAcknowledgedWritesAfterKill() throws Exception {
+        killRepeatedly(round -> round < 2);
     }
 
     @Tag("soak")
     @Test
-    void nothingAcknowledgedIsLostInHundredsOfKills() throws Exception {
-        killAgainAndAgain(Soak.rounds());
+    void keepsAcknowledgedWritesAfterManyKills() throws Exception {
+        killRepeatedly(Soak.rounds());
     }
 
-    private static void killAgainAndAgain(IntPredicate more) throws Exception {
+    private static void killRepeatedly(IntPredicate hasNextRound) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
-        long slowest = 0;
+        long slowestRestartMillis = 0;
         try (AgentProcess agent =
                         AgentProcess.agent()
                                 .with("enable_script_checks", true)
@@ -50,14 +50,16 @@ final class KillNineIT {
                 var load = new RegistrationLoad(agent)) {
             Map<String, CheckState> checks = registerChecks(agent);
             int round = 0;
-            for (; more.test(round); round++) {
+            for (; hasNextRound.test(round); round++) {
                 load.start();
                 load.awaitMore(500 + random.nextInt(125));
                 agent.kill();
                 load.stop();
-                long began = System.nanoTime();
+                long startNanos = System.nanoTime();
                 agent.restart();
-                slowest = Math.max(slowest, (System.nanoTime() - began) / 1_000_000);
+                slowestRestartMillis =
+                        Math.max(
+                                slowestRestartMillis, (System.nanoTime() - startNanos) / 1_000_000);
                 assertThat(checks(agent, checks.keySet()))
                         .as("checks after kill %d, seed %d\n%s", round, seed, agent.logTail())
                         .isEqualTo(checks);
@@ -70,7 +72,7 @@ final class KillNineIT {
             }
             System.out.printf(
                     "kill -9: %d kills, %d acknowledged, 0 lost, slowest restart %d ms, seed %d%n",
-                    round, load.acknowledged(), slowest, seed);
+                    round, load.acknowledged(), slowestRestartMillis, seed);
         }
     }
 
@@ -93,12 +95,12 @@ final class KillNineIT {
                                 .put(
                                         "/v1/agent/check/warn/warned-ttl?note=careful",
                                         new byte[0],
-                                        PATIENCE)
+                                        TIMEOUT)
                                 .status())
                 .isEqualTo(200);
         var ids = new TreeSet<>(List.of("kept-ttl", "warned-ttl", "asked-script", "dead-tcp"));
         org.awaitility.Awaitility.await()
-                .atMost(PATIENCE)
+                .atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     Map<String, CheckState> now = checks(agent, ids);
                     assertThat(now.get("asked-script").status()).isEqualTo("passing");
@@ -109,8 +111,8 @@ final class KillNineIT {
 
     private static void register(AgentProcess agent, String definition) throws Exception {
         byte[] body = definition.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
-        var answer = agent.client().put("/v1/agent/service/register", body, PATIENCE);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+        var response = agent.client().put("/v1/agent/service/register", body, TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
     /**
@@ -137,6 +139,6 @@ final class KillNineIT {
     }
 
     private static String text(AgentProcess agent, String path) throws Exception {
-        return agent.client().get(path, PATIENCE).text();
+        return agent.client().get(path, TIMEOUT).text();
     }
 }

@@ -31,26 +31,26 @@ class LauncherIT {
     @TempDir Path dir;
 
     @Test
-    void versionIsConsulsWord() throws Exception {
-        Ended version = run(HOME, Map.of(), "version");
+    void printsConsulCompatibleVersion() throws Exception {
+        Result version = run(HOME, Map.of(), "version");
         assertThat(version.code()).isZero();
         assertThat(version.out()).matches(VERSION);
         assertThat(run(HOME, Map.of(), "--version")).isEqualTo(version);
     }
 
     @Test
-    void allLibrariesAreListed() throws Exception {
-        String lists =
+    void sbomListsAllLibraries() throws Exception {
+        String sboms =
                 Files.readString(HOME.resolve("lib/registry-cli.cdx.json"))
                         + Files.readString(HOME.resolve("lib/registry-haproxy.cdx.json"));
-        assertThat(lists).contains("\"bomFormat\" : \"CycloneDX\"");
+        assertThat(sboms).contains("\"bomFormat\" : \"CycloneDX\"");
         try (Stream<Path> files = Files.list(HOME.resolve("lib"))) {
             assertThat(
                             files.map(file -> file.getFileName().toString())
                                     .filter(name -> name.matches(".+-[0-9].*\\.jar"))
                                     .map(name -> name.replaceFirst("-([0-9].*)\\.jar", "@$1?")))
                     .isNotEmpty()
-                    .allSatisfy(each -> assertThat(lists).contains("/" + each));
+                    .allSatisfy(each -> assertThat(sboms).contains("/" + each));
         }
     }
 
@@ -64,24 +64,24 @@ class LauncherIT {
     }
 
     @Test
-    void saysInOneLineWhichJavaIsMissing() throws Exception {
+    void reportsMissingJavaInOneLine() throws Exception {
         Path java = dir.resolve("no-such-java");
-        Ended ended = run(HOME, Map.of("REGISTRY_JAVA", java.toString()), "members");
-        assertThat(ended.code()).isEqualTo(1);
-        assertThat(ended.err())
+        Result result = run(HOME, Map.of("REGISTRY_JAVA", java.toString()), "members");
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.err())
                 .isEqualTo("registry: REGISTRY_JAVA=\"" + java + "\" is not a java program\n");
     }
 
     @Test
-    void oldJavaIsPassedOver() throws Exception {
+    void skipsOutdatedJava() throws Exception {
         Path old = Files.createDirectories(dir.resolve("jdk-17/bin"));
         Files.createSymbolicLink(old.resolve("java"), Path.of("/bin/false"));
         Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
         Map<String, String> path =
                 Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
         // /bin/false would print nothing, whereas a newer Java on this host prints its version.
-        Ended ended = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
-        assertThat(ended.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
+        Result result = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
+        assertThat(result.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
     }
 
     @ParameterizedTest
@@ -92,7 +92,7 @@ class LauncherIT {
         "agent -data-dir CONFIG, c1, client",
         "members, c1, cli"
     })
-    void startUpCacheFitsTheLaunchersFlags(String command, String compiler, String cache)
+    void aotCacheMatchesLauncherFlags(String command, String compiler, String cache)
             throws Exception {
         Files.writeString(dir.resolve("server.json"), "{\"server\": true}");
         assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();
@@ -102,9 +102,9 @@ class LauncherIT {
                         "-XX:AOTMode=on -XX:+PrintFlagsFinal -version",
                         "REGISTRY_COMPILER",
                         compiler);
-        Ended ended = run(HOME, variables, command.replace("CONFIG", dir.toString()).split(" "));
-        assertThat(ended.code()).as(ended.err()).isZero();
-        assertThat(ended.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
+        Result result = run(HOME, variables, command.replace("CONFIG", dir.toString()).split(" "));
+        assertThat(result.code()).as(result.err()).isZero();
+        assertThat(result.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
     }
 
     @ParameterizedTest
@@ -114,14 +114,14 @@ class LauncherIT {
         "agent, '', 256",
         "agent, 300m, 300"
     })
-    void aServerMayTakeMoreMemoryThanAClientAgent(String command, String heap, int megabytes)
+    void choosesHeapSizeByRoleUnlessOverridden(String command, String heap, int megabytes)
             throws Exception {
         // Kubernetes mounts the files of a ConfigMap as symlinks.
         Path data = Files.createDirectories(dir.resolve("mounted"));
         Files.writeString(data.resolve("server.json"), "{\"server\": true}");
         Path config = Files.createDirectories(dir.resolve("config"));
         Files.createSymbolicLink(config.resolve("server.json"), data.resolve("server.json"));
-        Ended ended =
+        Result result =
                 run(
                         HOME,
                         Map.of(
@@ -130,7 +130,7 @@ class LauncherIT {
                                 "REGISTRY_JAVA_OPTS",
                                 "-XX:+PrintFlagsFinal -version"),
                         command.replace("CONFIG", config.toString()).split(" "));
-        assertThat(ended.out())
+        assertThat(result.out())
                 .containsPattern(" MaxHeapSize += " + ((long) megabytes << 20) + " ");
     }
 
@@ -149,45 +149,45 @@ class LauncherIT {
             """;
 
     @Test
-    void theFirstProcessOfAContainerCollectsOrphans() throws Exception {
+    void reapsOrphansWhenRunningAsPid1() throws Exception {
         Path java = Files.writeString(dir.resolve("java"), ORPHANS);
         assertThat(java.toFile().setExecutable(true)).isTrue();
-        List<String> first =
+        List<String> unshare =
                 List.of("unshare", "-r", "--pid", "--fork", "--kill-child", "--mount-proc");
-        boolean may =
-                start(Map.of(), Stream.concat(first.stream(), Stream.of("true")).toList()).code()
+        boolean canUnshare =
+                start(Map.of(), Stream.concat(unshare.stream(), Stream.of("true")).toList()).code()
                         == 0;
-        assumeTrue(may || Sandbox.isRequired(), "PID namespaces are not available");
+        assumeTrue(canUnshare || Sandbox.isRequired(), "PID namespaces are not available");
         String registry = HOME.resolve("bin/registry").toString();
-        Ended ended =
+        Result result =
                 start(
                         Map.of("REGISTRY_JAVA", java.toString()),
-                        Stream.concat(first.stream(), Stream.of(registry, "agent")).toList());
-        assertThat(ended).isEqualTo(new Ended(7, "ended\n", ""));
+                        Stream.concat(unshare.stream(), Stream.of(registry, "agent")).toList());
+        assertThat(result).isEqualTo(new Result(7, "ended\n", ""));
     }
 
     @Test
-    void unknownCompilerIsRefused() throws Exception {
-        Ended ended = run(HOME, Map.of("REGISTRY_COMPILER", "c3"), "agent");
-        assertThat(ended.code()).isOne();
-        assertThat(ended.err()).contains("invalid REGISTRY_COMPILER \"c3\": expected c1 or c2");
+    void rejectsUnknownCompiler() throws Exception {
+        Result result = run(HOME, Map.of("REGISTRY_COMPILER", "c3"), "agent");
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).contains("invalid REGISTRY_COMPILER \"c3\": expected c1 or c2");
     }
 
     @Test
-    void damagedStartUpCacheIsIgnoredWithoutAWord() throws Exception {
+    void silentlyIgnoresCorruptAotCache() throws Exception {
         Path copy = copyOfHome();
         Files.writeString(copy.resolve("lib/cli.aot"), "not a cache");
-        Ended sound = run(HOME, Map.of(), "version", "-no-such-flag");
-        assertThat(run(copy, Map.of(), "version", "-no-such-flag")).isEqualTo(sound);
+        Result expected = run(HOME, Map.of(), "version", "-no-such-flag");
+        assertThat(run(copy, Map.of(), "version", "-no-such-flag")).isEqualTo(expected);
     }
 
     @Test
-    void startUpCacheOfAnotherJdkIsNotUsed() throws Exception {
+    void ignoresAotCacheOfDifferentJdk() throws Exception {
         Path copy = copyOfHome();
         Files.writeString(copy.resolve("lib/cli.aot.jdk"), "some other build\n");
-        Ended ended =
+        Result result =
                 run(copy, Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version"), "members");
-        assertThat(ended.out()).containsPattern("AOTCache += +\\{");
+        assertThat(result.out()).containsPattern("AOTCache += +\\{");
     }
 
     private Path copyOfHome() throws IOException {
@@ -205,7 +205,7 @@ class LauncherIT {
         return copy;
     }
 
-    private Ended run(Path home, Map<String, String> environment, String... arguments)
+    private Result run(Path home, Map<String, String> environment, String... arguments)
             throws Exception {
         return start(
                 environment,
@@ -215,7 +215,7 @@ class LauncherIT {
                         .toList());
     }
 
-    private Ended start(Map<String, String> environment, List<String> command) throws Exception {
+    private Result start(Map<String, String> environment, List<String> command) throws Exception {
         Path out = Files.createTempFile(dir, "out", "");
         Path err = Files.createTempFile(dir, "err", "");
         ProcessBuilder builder =
@@ -230,7 +230,7 @@ class LauncherIT {
         } finally {
             process.destroyForcibly();
         }
-        return new Ended(process.exitValue(), Files.readString(out), Files.readString(err));
+        return new Result(process.exitValue(), Files.readString(out), Files.readString(err));
     }
 
     private static String currentPath() {
@@ -243,5 +243,5 @@ class LauncherIT {
         return copy;
     }
 
-    private record Ended(int code, String out, String err) {}
+    private record Result(int code, String out, String err) {}
 }

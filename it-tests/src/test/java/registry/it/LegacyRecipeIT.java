@@ -72,7 +72,7 @@ final class LegacyRecipeIT {
     private final List<Process> running = new ArrayList<>();
     private Sandbox sandbox;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @BeforeEach
     void openSandbox() {
@@ -99,7 +99,7 @@ final class LegacyRecipeIT {
     }
 
     @Test
-    void itsCommandsWorkAsTheyStand() throws Exception {
+    void tutorialCommandsWorkUnmodified() throws Exception {
         install("/usr/local/bin/update_haproxy.sh", UPDATE_HAPROXY, "755");
         install("/usr/local/bin/service", SERVICE, "755");
         sh("rm -rf /etc/consul.d");
@@ -112,7 +112,7 @@ final class LegacyRecipeIT {
                         "web",
                         System.getProperty("java.home")
                                 + "/bin/jwebserver -b 127.0.0.1 -p 80 -d "
-                                + folder);
+                                + directory);
 
         start(
                 "agent",
@@ -120,12 +120,12 @@ final class LegacyRecipeIT {
         await().atMost(60, SECONDS)
                 .untilAsserted(() ->
                         assertThat(
-                                        ask(
+                                        outputOf(
                                                 "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[].Address'"))
                                 .as(log("agent"))
                                 .isEqualTo(Sandbox.ADDRESS));
         assertThat(
-                        ask(
+                        outputOf(
                                 "curl -s http://127.0.0.1:8500/v1/catalog/service/web-frontend | jq -r '.[0].ServiceTags[0]'"))
                 .isEqualTo("rails");
 
@@ -147,13 +147,13 @@ final class LegacyRecipeIT {
         await().atMost(60, SECONDS)
                 .untilAsserted(() -> assertThat(reloads()).as(log("watch")).isGreaterThan(before));
         assertThat(watch.isAlive()).as("watch is still running\n%s", log("watch")).isTrue();
-        assertThat(ask(PACKETS_WITHOUT_ROUTE))
+        assertThat(outputOf(PACKETS_WITHOUT_ROUTE))
                 .as("packets sent to external addresses")
                 .isEqualTo("0");
     }
 
     private String checkStatus() {
-        return ask(
+        return outputOf(
                 "curl -s http://127.0.0.1:8500/v1/health/checks/web-frontend | jq -r '.[].Status'");
     }
 
@@ -167,7 +167,7 @@ final class LegacyRecipeIT {
     }
 
     private void install(String path, String text, String mode) throws IOException {
-        Path source = Files.writeString(folder.resolve(Path.of(path).getFileName()), text);
+        Path source = Files.writeString(directory.resolve(Path.of(path).getFileName()), text);
         sh("install -D -m " + mode + " " + source + " " + path);
     }
 
@@ -176,17 +176,17 @@ final class LegacyRecipeIT {
     }
 
     /** Runs a shell command in the sandbox and returns its stripped output. */
-    private String ask(String line) {
+    private String outputOf(String line) {
         return sandbox.sh(line).out().strip();
     }
 
     private Process start(String name, String line) throws IOException {
-        Process process = sandbox.start(line, folder.resolve(name + ".log"));
+        Process process = sandbox.start(line, directory.resolve(name + ".log"));
         running.add(process);
         return process;
     }
 
     private String log(String name) throws IOException {
-        return Files.readString(folder.resolve(name + ".log"));
+        return Files.readString(directory.resolve(name + ".log"));
     }
 }

@@ -28,35 +28,35 @@ import org.junit.jupiter.api.io.TempDir;
 final class LifecycleIT {
     private static final int HTTP = 0;
     private static final int GOSSIP = 2;
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @Test
-    void aServerEndsWithSuccessOnASignal() throws Exception {
+    void serverExitsWithZeroOnSignal() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
             put(agent, "/v1/kv/before", "the end");
             agent.signal("TERM");
-            assertThat(agent.awaitExit(PATIENCE)).isZero();
+            assertThat(agent.awaitExit(TIMEOUT)).isZero();
             // A standalone server must keep its data when it is reconfigured for a future cluster.
             agent.reconfigure("bootstrap_expect", 3);
             agent.reconfigure("datacenter", "dc2");
             agent.restart();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .until(() ->
                             agent.client()
-                                    .get("/v1/catalog/node/n1", PATIENCE)
+                                    .get("/v1/catalog/node/n1", TIMEOUT)
                                     .text()
                                     .contains("\"Datacenter\":\"dc2\""));
-            assertThat(agent.client().get("/v1/kv/before?raw", PATIENCE).text())
+            assertThat(agent.client().get("/v1/kv/before?raw", TIMEOUT).text())
                     .isEqualTo("the end");
             agent.signal("INT");
-            assertThat(agent.awaitExit(PATIENCE)).as("exit code after SIGINT").isZero();
+            assertThat(agent.awaitExit(TIMEOUT)).as("exit code after SIGINT").isZero();
         }
     }
 
     /** Clients pool their connections and report an error if the agent has closed an idle one. */
     @Test
     @Tag("soak")
-    void aConnectionStaysOpenBetweenRequests(AgentProcess agent) throws Exception {
+    void keepsIdleConnectionOpen(AgentProcess agent) throws Exception {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort())) {
             socket.setSoTimeout(65_000);
             assertThatThrownBy(() -> socket.getInputStream().read())
@@ -69,7 +69,7 @@ final class LifecycleIT {
      * federation.
      */
     @Test
-    void oneDatacenterCostsNothingForOthers(AgentProcess agent) throws Exception {
+    void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
         // Each transport to a datacenter's servers starts one of each of these threads.
         assertThat(ProcessStats.threadNames(agent.pid()))
                 .containsOnlyOnce("transport-timer", "rpc-timer");
@@ -79,10 +79,10 @@ final class LifecycleIT {
     }
 
     @Test
-    void leavesGracefullyOnATerminationWhenToldTo() {
-        try (AgentProcess agent = quickToLeave().with("leave_on_terminate", true).start()) {
+    void leavesOnSigtermWithLeaveOnTerminate() {
+        try (AgentProcess agent = fastLeavingAgent().with("leave_on_terminate", true).start()) {
             agent.signal("TERM");
-            assertThat(agent.awaitExit(PATIENCE)).isEqualTo(0);
+            assertThat(agent.awaitExit(TIMEOUT)).isEqualTo(0);
         }
     }
 
@@ -90,59 +90,59 @@ final class LifecycleIT {
      * A package upgrade restarts the agent immediately, so its sessions and services must remain.
      */
     @Test
-    void doesNotLeaveWhenAPackageHasReplacedIt(@TempDir Path runtime) throws Exception {
+    void doesNotLeaveDuringPackageUpgrade(@TempDir Path runtime) throws Exception {
         Path jdk = Path.of(System.getProperty("java.home"));
         Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
         Files.copy(jdk.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
         Files.createSymbolicLink(runtime.resolve("lib"), jdk.resolve("lib"));
         try (AgentProcess agent =
-                quickToLeave()
+                fastLeavingAgent()
                         .with("leave_on_terminate", true)
                         .environment("REGISTRY_JAVA", runtime.toString())
                         .start()) {
             Files.delete(java);
             agent.signal("TERM");
-            assertThat(agent.awaitExit(PATIENCE)).isZero();
+            assertThat(agent.awaitExit(TIMEOUT)).isZero();
             assertThat(agent.log()).contains("signal=terminated graceful=false");
         }
     }
 
     @Test
-    void leavesGracefullyWhenAsked() {
-        try (AgentProcess agent = quickToLeave().start()) {
+    void leavesGracefullyOnLeaveCommand() {
+        try (AgentProcess agent = fastLeavingAgent().start()) {
             Launcher.Result result = agent.cli("leave");
             assertThat(result.all()).contains("Graceful leave complete");
             assertThat(result.exit()).isZero();
-            assertThat(agent.awaitExit(PATIENCE)).isEqualTo(0);
+            assertThat(agent.awaitExit(TIMEOUT)).isEqualTo(0);
         }
     }
 
     /** Both nohup and background jobs in scripts start the agent with signals ignored. */
     @Test
-    void hearsSignalsThatItsStarterIgnores(@TempDir Path folder) throws Exception {
-        Path starter = folder.resolve("starter");
+    void handlesSignalsThatParentIgnores(@TempDir Path directory) throws Exception {
+        Path wrapper = directory.resolve("starter");
         Files.writeString(
-                starter,
+                wrapper,
                 "#!/bin/sh\ntrap '' HUP INT\nexec %s \"$@\"\n".formatted(Launcher.registry()));
-        assertThat(starter.toFile().setExecutable(true)).isTrue();
-        Path definitions = Files.createDirectory(folder.resolve("consul.d"));
+        assertThat(wrapper.toFile().setExecutable(true)).isTrue();
+        Path definitions = Files.createDirectory(directory.resolve("consul.d"));
         try (AgentProcess agent =
                 AgentProcess.agent()
-                        .command(starter)
+                        .command(wrapper)
                         .arguments("-config-dir", definitions.toString())
                         .start()) {
             Files.writeString(
                     definitions.resolve("web.json"), "{\"service\": {\"name\": \"web\"}}");
             agent.signal("HUP");
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(
                                             agent.client()
-                                                    .get("/v1/agent/service/web", PATIENCE)
+                                                    .get("/v1/agent/service/web", TIMEOUT)
                                                     .status())
                                     .isEqualTo(200));
             agent.signal("INT");
-            assertThat(agent.awaitExit(PATIENCE)).isZero();
+            assertThat(agent.awaitExit(TIMEOUT)).isZero();
         }
     }
 
@@ -150,12 +150,12 @@ final class LifecycleIT {
      * Configuration management tools may start an agent, write another file and reload immediately.
      */
     @Test
-    void signalsDuringTheStartWaitForItsEnd() throws Exception {
+    void defersSignalsDuringStartup() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().with("log_level", "err").prepare()) {
             agent.spawn();
             Path status = Path.of("/proc/" + agent.pid() + "/status");
             await().pollInterval(Duration.ofMillis(1))
-                    .atMost(PATIENCE)
+                    .atMost(TIMEOUT)
                     .until(() ->
                             Files.readString(status)
                                     .matches("(?s).*Sig(Ign|Cgt):\\s+\\w+[13579bdf]\n.*"));
@@ -163,7 +163,7 @@ final class LifecycleIT {
                 agent.signal("HUP");
                 agent.signal("USR1");
             }
-            await().atMost(PATIENCE).until(() -> agent.log().contains("runtime.num_threads': "));
+            await().atMost(TIMEOUT).until(() -> agent.log().contains("runtime.num_threads': "));
             assertThat(agent.isAlive()).isTrue();
         }
     }
@@ -173,11 +173,11 @@ final class LifecycleIT {
      * presses Ctrl-S. The test also renames the log file, as logrotate does.
      */
     @Test
-    void unreadOutputHoldsUpNothing(@TempDir Path folder) throws Exception {
-        Path starter = folder.resolve("starter");
+    void keepsWorkingWhenStdoutIsBlocked(@TempDir Path directory) throws Exception {
+        Path wrapper = directory.resolve("starter");
         // Fill the pipe before the agent writes its first line.
         Files.writeString(
-                starter,
+                wrapper,
                 """
                 #!/bin/sh
                 mkfifo %1$s/pipe
@@ -185,29 +185,29 @@ final class LifecycleIT {
                 head -c 65536 /dev/zero >&3
                 exec %2$s "$@" >&3 2>&3
                 """
-                        .formatted(folder, Launcher.registry()));
-        assertThat(starter.toFile().setExecutable(true)).isTrue();
-        Path file = folder.resolve("agent.log");
+                        .formatted(directory, Launcher.registry()));
+        assertThat(wrapper.toFile().setExecutable(true)).isTrue();
+        Path file = directory.resolve("agent.log");
         try (AgentProcess agent =
-                AgentProcess.agent().command(starter).with("log_file", file.toString()).start()) {
-            Files.move(file, folder.resolve("agent.log.1"));
+                AgentProcess.agent().command(wrapper).with("log_file", file.toString()).start()) {
+            Files.move(file, directory.resolve("agent.log.1"));
             agent.signal("HUP");
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .until(() -> Files.exists(file) && Files.readString(file).contains("reloaded"));
             agent.signal("TERM");
-            assertThat(agent.awaitExit(PATIENCE)).isZero();
+            assertThat(agent.awaitExit(TIMEOUT)).isZero();
         }
     }
 
     @Test
-    void brokenPipesAreIgnored(AgentProcess agent) throws Exception {
+    void ignoresSigpipe(AgentProcess agent) throws Exception {
         agent.signal("PIPE");
-        assertThat(agent.client().get("/v1/status/leader", PATIENCE).status()).isEqualTo(200);
+        assertThat(agent.client().get("/v1/status/leader", TIMEOUT).status()).isEqualTo(200);
         assertThat(agent.isAlive()).isTrue();
     }
 
     @Test
-    void saysWhichJavaIsMissing() throws Exception {
+    void reportsRequiredJavaVersionWhenJavaIsMissing() throws Exception {
         Sandbox sandbox;
         try {
             sandbox = Sandbox.open();
@@ -232,66 +232,66 @@ final class LifecycleIT {
     }
 
     @Test
-    void saysWhichPortIsTaken() throws Exception {
+    void reportsPortThatIsInUse() throws Exception {
         try (var holder = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             int taken = holder.getLocalPort();
             int[] free = Ports.free(5);
             for (int i : new int[] {HTTP, GOSSIP}) {
                 int[] ports = free.clone();
                 ports[i] = taken;
-                String said = refusal(AgentProcess.agent().ports(ports));
-                assertThat(said).as("port index " + i).contains(Integer.toString(taken));
+                String output = startupError(AgentProcess.agent().ports(ports));
+                assertThat(output).as("port index " + i).contains(Integer.toString(taken));
             }
         }
     }
 
     @Test
-    void aSecondAgentOnTheSameDataDirectoryIsRefused() {
+    void failsToStartWhenDataDirectoryIsInUse() {
         try (AgentProcess first = AgentProcess.agent().start()) {
-            assertThat(refusal(AgentProcess.agent().dataDir(first.dataDir())))
+            assertThat(startupError(AgentProcess.agent().dataDir(first.dataDir())))
                     .contains(first.dataDir().toString());
             assertThat(first.isReady()).as("first agent is still ready").isTrue();
         }
     }
 
     @Test
-    void aKeyThatItCannotHonourStopsTheStart() {
-        assertThat(refusal(AgentProcess.agent().with("nonsense", true))).contains("nonsense");
+    void failsToStartWithUnknownConfigKey() {
+        assertThat(startupError(AgentProcess.agent().with("nonsense", true))).contains("nonsense");
     }
 
     @Test
-    void printsItsVersionQuickly(AgentProcess agent) throws Exception {
+    void printsVersionQuickly(AgentProcess agent) throws Exception {
         assertThat(agent.cli("version", "-format=json").out()).contains("\"Version\"");
         long best = Long.MAX_VALUE;
         for (int i = 0; i < 10; i++) {
-            long began = System.nanoTime();
+            long startNanos = System.nanoTime();
             new ProcessBuilder(Launcher.registry().toString(), "version").start().waitFor();
-            best = Math.min(best, System.nanoTime() - began);
+            best = Math.min(best, System.nanoTime() - startNanos);
         }
         // The target is 50 ms on an idle host. Starting a JVM unnecessarily would take about ten
         // times as long.
         assertThat(Duration.ofNanos(best)).isLessThan(Duration.ofMillis(200));
     }
 
-    private static AgentProcess.Builder quickToLeave() {
+    private static AgentProcess.Builder fastLeavingAgent() {
         return AgentProcess.agent().with("performance", Map.of("raft_multiplier", 1));
     }
 
     /**
      * Starts an agent that must exit with code 1 and without a stack trace, and returns its output.
      */
-    private static String refusal(AgentProcess.Builder setup) {
+    private static String startupError(AgentProcess.Builder setup) {
         try (AgentProcess agent = setup.prepare()) {
             agent.spawn();
-            assertThat(agent.awaitExit(PATIENCE)).as(agent.log()).isEqualTo(1);
-            List<String> said = new ArrayList<>(agent.log().lines().toList());
-            assertThat(said).as("no stack trace").noneMatch(line -> line.startsWith("\tat "));
-            return String.join("\n", said);
+            assertThat(agent.awaitExit(TIMEOUT)).as(agent.log()).isEqualTo(1);
+            List<String> output = new ArrayList<>(agent.log().lines().toList());
+            assertThat(output).as("no stack trace").noneMatch(line -> line.startsWith("\tat "));
+            return String.join("\n", output);
         }
     }
 
     private static void put(AgentProcess agent, String path, String body) throws Exception {
-        var answer = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), PATIENCE);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+        var response = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 }

@@ -25,12 +25,12 @@ import registry.api.json.Json;
 @ExtendWith(SharedAgentExtension.class)
 @Execution(ExecutionMode.CONCURRENT)
 final class LockIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     LockIT(AgentProcess agent) {
         this.agent = agent;
@@ -43,106 +43,107 @@ final class LockIT {
         }
     }
 
-    private Process lock(String... words) throws IOException {
+    private Process lock(String... args) throws IOException {
         var command = new ArrayList<>(List.of(Launcher.registry().toString(), "lock"));
         command.add("-http-addr=" + agent.http());
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         var builder =
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(
-                                ProcessBuilder.Redirect.appendTo(folder.resolve("said").toFile()));
+                                ProcessBuilder.Redirect.appendTo(
+                                        directory.resolve("said").toFile()));
         Launcher.removeConsulVariables(builder);
         Process process = builder.start();
         running.add(process);
         return process;
     }
 
-    private String said() throws IOException {
-        return Files.readString(folder.resolve("said"));
+    private String output() throws IOException {
+        return Files.readString(directory.resolve("said"));
     }
 
-    private int exit(Process process) throws Exception {
-        return Launcher.awaitExit(process, PATIENCE);
+    private int awaitExit(Process process) throws Exception {
+        return Launcher.awaitExit(process, TIMEOUT);
     }
 
     private Path trace() {
-        return folder.resolve("trace");
+        return directory.resolve("trace");
     }
 
     /** Returns a shell command that records its start and exit in the trace file. */
-    private String traced() {
+    private String tracedCommand() {
         return "echo in >> %1$s; sleep 0.3; echo out >> %1$s".formatted(trace());
     }
 
     /** Returns the maximum number of commands that ran concurrently. */
-    private int most() throws IOException {
-        int now = 0;
-        int most = 0;
+    private int maxConcurrency() throws IOException {
+        int active = 0;
+        int max = 0;
         for (String line : Files.readAllLines(trace())) {
-            now += line.equals("in") ? 1 : -1;
-            most = Math.max(most, now);
+            active += line.equals("in") ? 1 : -1;
+            max = Math.max(max, active);
         }
-        assertThat(now).as("commands still running").isZero();
-        return most;
+        assertThat(active).as("commands still running").isZero();
+        return max;
     }
 
-    private void assertNothingLeft(String prefix) throws Exception {
-        assertThat(agent.client().get("/v1/kv/" + prefix + "?keys", PATIENCE).status())
+    private void assertNoKeysRemain(String prefix) throws Exception {
+        assertThat(agent.client().get("/v1/kv/" + prefix + "?keys", TIMEOUT).status())
                 .as("status of listing the lock's keys")
                 .isEqualTo(404);
     }
 
-    private String holder(String prefix) throws Exception {
-        var answer = agent.client().get("/v1/kv/" + prefix + "/.lock", PATIENCE);
-        return answer.status() == 404
+    private String holderSession(String prefix) throws Exception {
+        var response = agent.client().get("/v1/kv/" + prefix + "/.lock", TIMEOUT);
+        return response.status() == 404
                 ? ""
-                : Json.tree(answer.body()).path(0).path("Session").asText();
+                : Json.tree(response.body()).path(0).path("Session").asText();
     }
 
     @Test
-    void programsRunOneAtATime() throws Exception {
+    void lockRunsOneCommandAtATime() throws Exception {
         var contenders = new ArrayList<Process>();
         for (int i = 0; i < 3; i++) {
-            contenders.add(lock("li/one", traced()));
+            contenders.add(lock("li/one", tracedCommand()));
         }
         for (Process contender : contenders) {
-            assertThat(exit(contender)).as(said()).isZero();
+            assertThat(awaitExit(contender)).as(output()).isZero();
         }
         assertThat(Files.readAllLines(trace())).hasSize(6);
-        assertThat(most()).isEqualTo(1);
-        assertNothingLeft("li/one");
+        assertThat(maxConcurrency()).isEqualTo(1);
+        assertNoKeysRemain("li/one");
     }
 
     @Test
-    void soManyAtATime() throws Exception {
+    void semaphoreLimitsConcurrentCommands() throws Exception {
         var contenders = new ArrayList<Process>();
         for (int i = 0; i < 4; i++) {
-            contenders.add(lock("-n=2", "li/two", traced()));
+            contenders.add(lock("-n=2", "li/two", tracedCommand()));
         }
         for (Process contender : contenders) {
-            assertThat(exit(contender)).as(said()).isZero();
+            assertThat(awaitExit(contender)).as(output()).isZero();
         }
         assertThat(Files.readAllLines(trace())).hasSize(8);
-        assertThat(most()).isLessThanOrEqualTo(2);
-        assertNothingLeft("li/two");
+        assertThat(maxConcurrency()).isLessThanOrEqualTo(2);
+        assertNoKeysRemain("li/two");
     }
 
     @Test
-    void aLostLockEndsTheProgram() throws Exception {
+    void terminatesChildWhenLockIsLost() throws Exception {
         Process holder =
                 lock(
                         "-verbose",
                         "li/lost",
                         "trap 'echo told >> %1$s; exit 0' TERM; echo in >> %1$s; while true; do sleep 0.1; done"
                                 .formatted(trace()));
-        await().atMost(PATIENCE).until(() -> Files.exists(trace()));
-        String session = holder("li/lost");
-        agent.client().put("/v1/session/destroy/" + session, new byte[0], PATIENCE);
-        assertThat(exit(holder)).as(said()).isZero();
+        await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+        String session = holderSession("li/lost");
+        agent.client().put("/v1/session/destroy/" + session, new byte[0], TIMEOUT);
+        assertThat(awaitExit(holder)).as(output()).isZero();
         assertThat(Files.readAllLines(trace())).containsExactly("in", "told");
-        assertThat(said()).contains("Lock lost, killing child", "Cleanup succeeded");
-        assertNothingLeft("li/lost");
+        assertThat(output()).contains("Lock lost, killing child", "Cleanup succeeded");
+        assertNoKeysRemain("li/lost");
     }
 
     /**
@@ -150,58 +151,59 @@ final class LockIT {
      * released.
      */
     @Test
-    void aLockThatCannotBeRenewedEndsTheProgram() throws Exception {
+    void terminatesChildWhenSessionCannotBeRenewed() throws Exception {
         try (AgentProcess frozen = AgentProcess.agent().start()) {
             Process holder =
                     lock(
                             "-http-addr=" + frozen.http(),
                             "li/doubt",
                             "echo in >> %s; sleep 300".formatted(trace()));
-            await().atMost(PATIENCE).until(() -> Files.exists(trace()));
-            List<ProcessHandle> family = holder.descendants().toList();
+            await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+            List<ProcessHandle> descendants = holder.descendants().toList();
             frozen.signal("STOP");
-            await().atMost(PATIENCE).until(() -> family.stream().noneMatch(ProcessHandle::isAlive));
-            assertThat(exit(holder)).isZero();
-            assertThat(said()).contains("was not renewed for 9 s");
+            await().atMost(TIMEOUT)
+                    .until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
+            assertThat(awaitExit(holder)).isZero();
+            assertThat(output()).contains("was not renewed for 9 s");
         }
     }
 
     @Test
-    void aSignalEndsTheProgramFirst() throws Exception {
+    void terminatesChildAndReleasesLockOnSignal() throws Exception {
         Process holder = lock("li/signal", "echo in >> %s; sleep 300".formatted(trace()));
-        await().atMost(PATIENCE).until(() -> Files.exists(trace()));
-        String session = holder("li/signal");
-        List<ProcessHandle> family = holder.descendants().toList();
-        assertThat(family).isNotEmpty();
+        await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+        String session = holderSession("li/signal");
+        List<ProcessHandle> descendants = holder.descendants().toList();
+        assertThat(descendants).isNotEmpty();
         holder.destroy();
-        exit(holder);
-        await().atMost(PATIENCE).until(() -> family.stream().noneMatch(ProcessHandle::isAlive));
-        assertThat(agent.client().get("/v1/session/info/" + session, PATIENCE).text())
+        awaitExit(holder);
+        await().atMost(TIMEOUT).until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
+        assertThat(agent.client().get("/v1/session/info/" + session, TIMEOUT).text())
                 .isEqualTo("[]");
-        assertNothingLeft("li/signal");
-        assertThat(exit(lock("-timeout=10s", "li/signal", "true")))
-                .as("lock is available without a lock delay: %s", said())
+        assertNoKeysRemain("li/signal");
+        assertThat(awaitExit(lock("-timeout=10s", "li/signal", "true")))
+                .as("lock is available without a lock delay: %s", output())
                 .isZero();
     }
 
     @Test
-    void whoWaitsLongEnoughGivesUp() throws Exception {
+    void failsWhenLockIsNotAcquiredInTime() throws Exception {
         Process holder = lock("li/try", "echo in >> %s; sleep 300".formatted(trace()));
-        await().atMost(PATIENCE).until(() -> Files.exists(trace()));
-        assertThat(exit(lock("-try=1s", "li/try", "true"))).isEqualTo(1);
-        assertThat(said()).contains("Shutdown triggered or timeout during lock acquisition");
-        assertThat(exit(lock("-n=2", "-try=1s", "li/try", "true"))).isEqualTo(1);
-        assertThat(said()).contains("Existing key does not match semaphore use");
+        await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
+        assertThat(awaitExit(lock("-try=1s", "li/try", "true"))).isEqualTo(1);
+        assertThat(output()).contains("Shutdown triggered or timeout during lock acquisition");
+        assertThat(awaitExit(lock("-n=2", "-try=1s", "li/try", "true"))).isEqualTo(1);
+        assertThat(output()).contains("Existing key does not match semaphore use");
         holder.destroy();
-        exit(holder);
-        assertNothingLeft("li/try");
+        awaitExit(holder);
+        assertNoKeysRemain("li/try");
     }
 
     @Test
-    void theProgramReadsWhatItIsGiven() throws Exception {
-        Path input = Files.write(folder.resolve("input"), "given".getBytes(UTF_8));
-        assertThat(exit(lock("li/in", "echo held=$CONSUL_LOCK_HELD; cat"))).isZero();
-        assertThat(said()).isEqualTo("held=true\n");
+    void passesEnvironmentAndStdinToChild() throws Exception {
+        Path input = Files.write(directory.resolve("input"), "given".getBytes(UTF_8));
+        assertThat(awaitExit(lock("li/in", "echo held=$CONSUL_LOCK_HELD; cat"))).isZero();
+        assertThat(output()).isEqualTo("held=true\n");
         Launcher.Result passed =
                 Launcher.run(
                         List.of(

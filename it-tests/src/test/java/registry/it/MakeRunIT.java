@@ -25,11 +25,13 @@ import org.junit.jupiter.api.io.TempDir;
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final Path RUN = ROOT.resolve("target/run");
-    private static final Pattern FRONT = Pattern.compile("HAProxy +http://127\\.0\\.0\\.1:(\\d+)/");
-    private static final Pattern API = Pattern.compile("HTTP API +http://127\\.0\\.0\\.1:(\\d+)/");
-    private static final int RATE = 50;
+    private static final Pattern FRONTEND_PORT =
+            Pattern.compile("HAProxy +http://127\\.0\\.0\\.1:(\\d+)/");
+    private static final Pattern API_PORT =
+            Pattern.compile("HTTP API +http://127\\.0\\.0\\.1:(\\d+)/");
+    private static final int REQUESTS_PER_SECOND = 50;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private final List<Process> started = new ArrayList<>();
 
     @AfterEach
@@ -43,14 +45,14 @@ final class MakeRunIT {
     }
 
     @Test
-    void aKilledBackendIsNotNoticedAndAllEndsAtOnce() throws Exception {
-        Path output = folder.resolve("run.log");
+    void survivesKilledBackendAndStopsAllProcesses() throws Exception {
+        Path output = directory.resolve("run.log");
         Process run;
-        int front;
+        int frontendPort;
         try (ServerSocket holder = holdApiPort()) {
             run = run(output, "1");
-            front = awaitPort(run, output, FRONT);
-            assertThat(awaitPort(run, output, API)).isNotEqualTo(8500);
+            frontendPort = awaitPort(run, output, FRONTEND_PORT);
+            assertThat(awaitPort(run, output, API_PORT)).isNotEqualTo(8500);
             assertThat(Files.readString(output))
                     .as("port is held by this test: %s", holder.isBound())
                     .contains("port 8500 is in use");
@@ -59,7 +61,7 @@ final class MakeRunIT {
         assertThat(children)
                 .as("agent, registry-haproxy, HAProxy and three backends")
                 .hasSizeGreaterThanOrEqualTo(6);
-        try (var load = new SteadyLoad(front, RATE)) {
+        try (var load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND)) {
             await().atMost(60, SECONDS).until(() -> load.hasSeen("Hello from backend 2\n", 0));
             long killed = System.nanoTime();
             ProcessHandle.of(pid("backend-2")).orElseThrow().destroyForcibly();
@@ -71,18 +73,18 @@ final class MakeRunIT {
                     .isFalse();
 
             long restarted = System.nanoTime();
-            Process again =
+            Process restart =
                     new ProcessBuilder("dev/run.sh", "start", "2").directory(ROOT.toFile()).start();
-            assertThat(again.waitFor()).isZero();
+            assertThat(restart.waitFor()).isZero();
             await().atMost(60, SECONDS)
                     .pollInterval(10, MILLISECONDS)
                     .until(() -> load.hasSeen("Hello from backend 2\n", restarted));
-            long backMillis = (System.nanoTime() - restarted) / 1_000_000;
+            long recoveryMillis = (System.nanoTime() - restarted) / 1_000_000;
             load.stop();
             System.out.printf(
                     "make run: backend killed at %d requests/s: %d of %d requests failed, "
                             + "recovered after %d ms%n",
-                    RATE, load.failures().size(), load.sent(), backMillis);
+                    REQUESTS_PER_SECOND, load.failures().size(), load.sent(), recoveryMillis);
             assertThat(load.failures()).as(logs()).isEmpty();
         }
         run.destroy();
@@ -94,17 +96,17 @@ final class MakeRunIT {
     private static ServerSocket holdApiPort() throws IOException {
         try {
             return new ServerSocket(8500, 1, InetAddress.getLoopbackAddress());
-        } catch (IOException takenAlready) {
+        } catch (IOException inUse) {
             return new ServerSocket();
         }
     }
 
     @Test
-    void theOtherDatacenterTakesOver() throws Exception {
-        Path output = folder.resolve("run.log");
+    void failsOverToSecondDatacenter() throws Exception {
+        Path output = directory.resolve("run.log");
         Process run = run(output, "2");
-        int front = awaitPort(run, output, FRONT);
-        try (var load = new SteadyLoad(front, RATE)) {
+        int frontendPort = awaitPort(run, output, FRONTEND_PORT);
+        try (var load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND)) {
             await().atMost(60, SECONDS).until(() -> load.hasSeen("Hello from backend 3\n", 0));
             long killed = System.nanoTime();
             List<ProcessHandle> backends = new ArrayList<>();
@@ -115,11 +117,11 @@ final class MakeRunIT {
             // Until a killed process has exited, its socket accepts connections that never get a
             // response.
             await().until(() -> backends.stream().noneMatch(ProcessHandle::isAlive));
-            int underWay = load.sent();
+            int sentBeforeExit = load.sent();
             await().atMost(60, SECONDS)
                     .until(() -> load.hasSeen("Hello from backend 6\n", killed + 1_000_000_000L));
             load.stop();
-            assertThat(load.failuresAfter(underWay)).as(logs()).isEmpty();
+            assertThat(load.failuresAfter(sentBeforeExit)).as(logs()).isEmpty();
         }
         run.destroy();
         assertThat(run.waitFor(20, SECONDS)).as("demo exited").isTrue();

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class MigrationIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
     private static final Pattern BLOCK = Pattern.compile("```sh\n(.*?)```", Pattern.DOTALL);
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     @TempDir private Path dir;
 
@@ -37,7 +37,7 @@ final class MigrationIT {
     }
 
     @Test
-    void eachCommandOfThePageWorks() throws Exception {
+    void everyDocumentedCommandSucceeds() throws Exception {
         Launcher.Result unpacked =
                 Launcher.run(
                         List.of(
@@ -54,7 +54,7 @@ final class MigrationIT {
         Files.writeString(etc.resolve("web.json"), "{\"service\":{\"name\":\"file\",\"port\":80}}");
         Path settings = Files.writeString(dir.resolve("registry.hcl"), "server = false");
         String owner = Files.getAttribute(dir, "unix:uid").toString();
-        int run = 0;
+        int executed = 0;
         try (AgentProcess agent =
                 AgentProcess.agent()
                         .dataDir(dir.resolve("plain"))
@@ -62,22 +62,22 @@ final class MigrationIT {
                                 "-config-file", settings.toString(), "-config-dir", etc.toString())
                         .prepare()) {
             for (String command : commands()) {
-                String here =
+                String localCommand =
                         command.replace("consul:consul", owner)
                                 .replace("/etc/consul.d", etc.toString())
                                 .replace("/etc/registry.hcl", settings.toString())
                                 .replace("/opt/consul", dir.resolve("plain").toString());
-                run(agent, List.of(here.split(" ")));
-                run++;
+                run(agent, List.of(localCommand.split(" ")));
+                executed++;
             }
-            assertThat(run).isGreaterThan(15);
+            assertThat(executed).isGreaterThan(15);
             assertThat(agent.log())
                     .contains("imported registrations from Consul: services=1 checks=1");
         }
     }
 
-    private void run(AgentProcess agent, List<String> words) throws Exception {
-        switch (String.join(" ", words)) {
+    private void run(AgentProcess agent, List<String> args) throws Exception {
+        switch (String.join(" ", args)) {
             case "systemctl enable --now registry" -> {
                 if (!agent.isAlive()) {
                     agent.restart();
@@ -85,35 +85,34 @@ final class MigrationIT {
             }
             case "systemctl disable --now registry" -> {
                 agent.signal("TERM");
-                agent.awaitExit(PATIENCE);
+                agent.awaitExit(TIMEOUT);
             }
             case "systemctl enable --now consul", "systemctl disable --now consul" -> {}
             case "consul snapshot save before.snap", "consul snapshot save consul.snap" ->
                     Files.copy(
                             FILES.resolve("plain.snap"),
-                            dir.resolve(words.getLast()),
+                            dir.resolve(args.getLast()),
                             StandardCopyOption.REPLACE_EXISTING);
             case "consul snapshot restore back.snap" ->
                     assertThat(registry(agent, List.of("snapshot", "inspect", "back.snap")))
                             .containsPattern("Made by +Consul")
                             .containsPattern("KVS +308 ");
             case String other when other.matches("(truncate|chown) .*") ->
-                    assertThat(Launcher.run(words, Map.of(), "").all()).isEmpty();
+                    assertThat(Launcher.run(args, Map.of(), "").all()).isEmpty();
             default -> {
-                assertThat(words.getFirst()).as("command of %s", words).isEqualTo("registry");
-                assertThat(registry(agent, words.subList(1, words.size()))).isNotBlank();
+                assertThat(args.getFirst()).as("command of %s", args).isEqualTo("registry");
+                assertThat(registry(agent, args.subList(1, args.size()))).isNotBlank();
             }
         }
     }
 
     /** Runs a {@code registry} command, asserts that it succeeds, and returns its output. */
-    private String registry(AgentProcess agent, List<String> words) {
+    private String registry(AgentProcess agent, List<String> args) {
         List<String> command = new ArrayList<>(List.of(Launcher.registry().toString()));
-        words.forEach(
-                word -> command.add(word.endsWith(".snap") ? dir.resolve(word).toString() : word));
+        args.forEach(arg -> command.add(arg.endsWith(".snap") ? dir.resolve(arg).toString() : arg));
         Launcher.Result result =
                 Launcher.run(command, Map.of("CONSUL_HTTP_ADDR", agent.http()), "");
-        assertThat(result.exit()).as("%s: %s", words, result.all()).isZero();
+        assertThat(result.exit()).as("%s: %s", args, result.all()).isZero();
         return result.out();
     }
 }

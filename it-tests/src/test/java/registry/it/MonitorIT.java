@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 /** Tests that {@code registry monitor} streams the agent's log. */
 @Timeout(120)
 final class MonitorIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static Process monitor(AgentProcess agent, String option) throws IOException {
         return new ProcessBuilder(
@@ -38,7 +38,7 @@ final class MonitorIT {
                 Thread.startVirtualThread(() -> {
                     while (!Thread.interrupted()) {
                         try {
-                            agent.client().put("/v1/agent/reload", new byte[0], PATIENCE);
+                            agent.client().put("/v1/agent/reload", new byte[0], TIMEOUT);
                             Thread.sleep(Duration.ofMillis(50));
                         } catch (IOException | InterruptedException e) {
                             return;
@@ -58,7 +58,7 @@ final class MonitorIT {
     }
 
     @Test
-    void linesAreSeenUntilTheAgentStops() throws Exception {
+    void streamsLogUntilAgentStops() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
             Process monitor = monitor(agent, "-log-level=info");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
@@ -67,7 +67,7 @@ final class MonitorIT {
                 agent.signal("TERM");
                 String all = String.join("\n", lines.lines().toList());
                 assertThat(all).contains("Remote side ended the monitor!");
-                assertThat(monitor.waitFor(PATIENCE.toSeconds(), SECONDS)).isTrue();
+                assertThat(monitor.waitFor(TIMEOUT.toSeconds(), SECONDS)).isTrue();
                 assertThat(monitor.exitValue()).isZero();
             } finally {
                 monitor.destroyForcibly();
@@ -76,12 +76,12 @@ final class MonitorIT {
     }
 
     @Test
-    void debugLinesTellWhoAsksForWhat() throws Exception {
+    void debugLevelLogsRequestsWithoutToken() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
             Process monitor = monitor(agent, "-log-level=debug");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
                 awaitLine(agent, lines, "reloaded");
-                agent.client().put("/v1/kv/a?flags=1&token=secret", new byte[0], PATIENCE);
+                agent.client().put("/v1/kv/a?flags=1&token=secret", new byte[0], TIMEOUT);
                 assertThat(awaitLine(agent, lines, "/v1/kv/a"))
                         .containsPattern(
                                 "method=PUT url=/v1/kv/a\\?flags=1 from=127\\.0\\.0\\.1:[0-9]+ latency=");
@@ -92,7 +92,7 @@ final class MonitorIT {
     }
 
     @Test
-    void linesMayBeJson() throws Exception {
+    void streamsJsonAndRejectsUnknownLevel() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().with("log_level", "err").start()) {
             Process monitor = monitor(agent, "-log-json");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {

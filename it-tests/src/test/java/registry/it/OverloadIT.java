@@ -31,7 +31,7 @@ import registry.common.client.RegistryClient;
  * agent nor block other clients.
  */
 final class OverloadIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** The number of keys in the tree. Each takes about 530 KB as JSON. */
     private static final int KEYS = 40;
@@ -66,12 +66,12 @@ final class OverloadIT {
      * another.
      */
     @Test
-    void manyReadLargeTreesWhileOthersWrite() throws Exception {
-        plantTree();
+    void servesWritesDuringManyLargeReads() throws Exception {
+        writeTree();
         List<CompletableFuture<Long>> readers = new ArrayList<>();
         for (int n = 0; n < 24; n++) {
             AgentProcess agent = n % 2 == 0 ? client : server;
-            readers.add(CompletableFuture.supplyAsync(() -> size(agent), THREADS));
+            readers.add(CompletableFuture.supplyAsync(() -> downloadTree(agent), THREADS));
         }
         try (var stalled = new Socket(InetAddress.getLoopbackAddress(), client.httpPort())) {
             stalled.getOutputStream()
@@ -80,16 +80,16 @@ final class OverloadIT {
                                     .getBytes(US_ASCII));
             for (int n = 0; n < 10; n++) {
                 put(server, "/v1/kv/other", new byte[1000]);
-                assertThat(client.client().get("/v1/agent/self", PATIENCE).status()).isEqualTo(200);
+                assertThat(client.client().get("/v1/agent/self", TIMEOUT).status()).isEqualTo(200);
             }
         }
         for (CompletableFuture<Long> reader : readers) {
-            assertThat(reader.get(3, MINUTES)).isEqualTo(size(server));
+            assertThat(reader.get(3, MINUTES)).isEqualTo(downloadTree(server));
         }
         assertAlive();
     }
 
-    private static void plantTree() throws Exception {
+    private static void writeTree() throws Exception {
         var values = new Random(1);
         for (int n = 0; n < KEYS; n++) {
             byte[] value = new byte[400_000];
@@ -99,14 +99,14 @@ final class OverloadIT {
     }
 
     private static void put(AgentProcess agent, String path, byte[] value) throws Exception {
-        assertThat(agent.client().put(path, value, PATIENCE).text()).isEqualTo("true");
+        assertThat(agent.client().put(path, value, TIMEOUT).text()).isEqualTo("true");
     }
 
     /**
      * Downloads the whole tree and returns its size in bytes. Fails if the response is truncated.
      * Retries on 503, because concurrent large reads are limited per client address.
      */
-    private static long size(AgentProcess agent) {
+    private static long downloadTree(AgentProcess agent) {
         var size = new AtomicLong();
         var counted =
                 new OutputStream() {
@@ -121,11 +121,11 @@ final class OverloadIT {
                     }
                 };
         try {
-            RegistryClient.Response answer;
+            RegistryClient.Response response;
             do {
-                answer = agent.client().download("/v1/kv/tree/?recurse", counted);
-            } while (answer.status() == 503);
-            assertThat(answer.status()).as(answer::text).isEqualTo(200);
+                response = agent.client().download("/v1/kv/tree/?recurse", counted);
+            } while (response.status() == 503);
+            assertThat(response.status()).as(response::text).isEqualTo(200);
             return size.get();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -139,11 +139,12 @@ final class OverloadIT {
 
     /** Regression test: the server exited because the database ran out of file descriptors. */
     @Test
-    void clientsLeaveFilesToTheDatabase() throws Exception {
-        var few = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
+    void reservesFileDescriptorsForDatabase() throws Exception {
+        var lowFileLimit = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
         int[] ports = Ports.free(5);
         List<Socket> idle = new ArrayList<>();
-        try (AgentProcess agent = AgentProcess.agent().ports(ports).commandPrefix(few).start();
+        try (AgentProcess agent =
+                        AgentProcess.agent().ports(ports).commandPrefix(lowFileLimit).start();
                 HttpClient writer = HttpClient.newHttpClient()) {
             byte[] value = new byte[400_000];
             new Random(1).nextBytes(value);

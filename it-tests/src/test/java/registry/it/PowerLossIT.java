@@ -24,22 +24,22 @@ final class PowerLossIT {
     private static final int DISK_MEBIBYTES = 512;
 
     @Test
-    void nothingAcknowledgedIsLostAndItAlwaysStarts() throws Exception {
-        cutThePower(0, 0, 1, 1);
+    void restartsWithAcknowledgedWritesAfterPowerLoss() throws Exception {
+        simulatePowerLosses(0, 0, 1, 1);
     }
 
     @Tag("soak")
     @Test
-    void nothingAcknowledgedIsLostInHundredsOfCuts() throws Exception {
-        IntPredicate more = Soak.rounds();
-        for (int round = 0; more.test(round); round++) {
-            cutThePower(round, 1, 1, 6);
+    void keepsAcknowledgedWritesAfterManyPowerLosses() throws Exception {
+        IntPredicate hasNextRound = Soak.rounds();
+        for (int round = 0; hasNextRound.test(round); round++) {
+            simulatePowerLosses(round, 1, 1, 6);
         }
     }
 
     /** Verifies that the simulation really discards data that was not fsynced. */
     @Test
-    void onlySyncedBytesSurviveACut() throws Exception {
+    void simulatedPowerLossKeepsOnlyFsyncedData() throws Exception {
         try (CrashableDisk disk = openDisk(16)) {
             Path synced = Files.writeString(disk.directory().resolve("synced"), "here");
             try (var file = FileChannel.open(synced, StandardOpenOption.WRITE)) {
@@ -61,23 +61,23 @@ final class PowerLossIT {
      *     a new disk
      * @param underLoad the number of consecutive power losses of one node under load
      */
-    private static void cutThePower(int round, int beforeReady, int firstWrites, int underLoad)
-            throws Exception {
+    private static void simulatePowerLosses(
+            int round, int beforeReady, int firstWrites, int underLoad) throws Exception {
         long seed = Long.getLong("registry.seed", 1) + round;
         var random = new Random(seed);
         int acknowledged = 0;
         for (int i = 0; i < beforeReady; i++) {
-            int after = random.nextInt(1_000);
+            int delayMillis = random.nextInt(1_000);
             acknowledged +=
-                    onNewDisk(
+                    runOnNewDisk(
                             1,
                             seed,
                             (agent, load) ->
-                                    await().pollDelay(after, MILLISECONDS).until(() -> true));
+                                    await().pollDelay(delayMillis, MILLISECONDS).until(() -> true));
         }
         for (int i = 0; i < firstWrites; i++) {
             acknowledged +=
-                    onNewDisk(
+                    runOnNewDisk(
                             1,
                             seed,
                             (agent, load) ->
@@ -87,7 +87,7 @@ final class PowerLossIT {
                                             .until(() -> load.acknowledged() >= 5));
         }
         acknowledged +=
-                onNewDisk(
+                runOnNewDisk(
                         underLoad,
                         seed,
                         (agent, load) -> load.awaitMore(200 + random.nextInt(400)));
@@ -101,7 +101,7 @@ final class PowerLossIT {
     }
 
     /** A condition that determines when to cut the power. */
-    private interface Moment {
+    private interface Trigger {
         void await(AgentProcess agent, RegistrationLoad load) throws Exception;
     }
 
@@ -109,7 +109,7 @@ final class PowerLossIT {
      * Starts a node on a new disk, writes to it continuously, and cuts the power {@code cuts}
      * times. Returns the number of acknowledged writes.
      */
-    private static int onNewDisk(int cuts, long seed, Moment moment) throws Exception {
+    private static int runOnNewDisk(int cuts, long seed, Trigger trigger) throws Exception {
         try (CrashableDisk disk = openDisk(DISK_MEBIBYTES);
                 AgentProcess agent =
                         AgentProcess.agent().dataDir(disk.directory().resolve("data")).prepare();
@@ -117,7 +117,7 @@ final class PowerLossIT {
             agent.spawn();
             for (int cut = 1; cut <= cuts; cut++) {
                 load.start();
-                moment.await(agent, load);
+                trigger.await(agent, load);
                 disk.cutPower(agent);
                 load.stop();
                 agent.restart();

@@ -30,34 +30,38 @@ final class RandomCallsIT {
     }
 
     @Test
-    void ofAServer(@TempDir Path folder) throws Exception {
-        compare(folder, "--count", "120", "--minutes", "0.4");
+    void serverMatchesConsul(@TempDir Path directory) throws Exception {
+        compare(directory, "--count", "120", "--minutes", "0.4");
     }
 
     @Test
-    void ofAClientAgent(@TempDir Path folder) throws Exception {
-        compare(folder, "--count", "80", "--minutes", "0.3", "--seed", "1001", "--client");
+    void clientAgentMatchesConsul(@TempDir Path directory) throws Exception {
+        compare(directory, "--count", "80", "--minutes", "0.3", "--seed", "1001", "--client");
     }
 
     /** Add any failing sequence that this test prints to {@code sequences.txt}, unchanged. */
     @Tag("soak")
     @Test
-    void withNewSeeds(@TempDir Path folder) throws Exception {
+    void matchesConsulWithNewSeeds(@TempDir Path directory) throws Exception {
         long seed = Long.getLong("registry.seed", 1) * 100_000;
-        IntPredicate more = Soak.rounds();
-        for (int round = 0; more.test(round); round++) {
-            String first = Long.toString(seed + 10_000L * round);
-            compare(folder, "--minutes", "5", "--seed", first);
-            compare(folder, "--minutes", "5", "--seed", first, "--client");
+        IntPredicate hasNextRound = Soak.rounds();
+        for (int round = 0; hasNextRound.test(round); round++) {
+            String firstSeed = Long.toString(seed + 10_000L * round);
+            compare(directory, "--minutes", "5", "--seed", firstSeed);
+            compare(directory, "--minutes", "5", "--seed", firstSeed, "--client");
         }
     }
 
-    private static void compare(Path folder, String... options) throws Exception {
+    private static void compare(Path directory, String... options) throws Exception {
         var arguments = new ArrayList<>(List.of(consul, Launcher.registry().toString()));
         arguments.addAll(List.of(options));
-        String said =
+        String output =
                 ConformanceIT.python(
-                        folder, Map.of(), 0, "random_calls.py", arguments.toArray(String[]::new));
-        System.out.println(said.lines().toList().getLast());
+                        directory,
+                        Map.of(),
+                        0,
+                        "random_calls.py",
+                        arguments.toArray(String[]::new));
+        System.out.println(output.lines().toList().getLast());
     }
 }

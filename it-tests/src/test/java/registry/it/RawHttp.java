@@ -14,13 +14,13 @@ import java.util.zip.GZIPInputStream;
 /** An HTTP client that sends raw bytes on a new connection and reads until the server closes it. */
 final class RawHttp {
     private final int port;
-    private final int patienceMillis;
+    private final int timeoutMillis;
 
     /**
      * A response. The status is {@link #NONE} if the connection was closed without an HTTP
      * response, and {@link #HANG} after a timeout.
      */
-    record Answer(int status, String head, String body) {
+    record Response(int status, String head, String body) {
         static final int NONE = 0;
         static final int HANG = -1;
 
@@ -34,9 +34,9 @@ final class RawHttp {
         }
     }
 
-    RawHttp(int port, int patienceMillis) {
+    RawHttp(int port, int timeoutMillis) {
         this.port = port;
-        this.patienceMillis = patienceMillis;
+        this.timeoutMillis = timeoutMillis;
     }
 
     /**
@@ -45,29 +45,29 @@ final class RawHttp {
      * @param endOfInput whether to half-close the connection after sending, like a client that
      *     aborts its request
      */
-    Answer send(byte[] request, boolean endOfInput) {
-        long deadline = System.nanoTime() + patienceMillis * 1_000_000L;
+    Response send(byte[] request, boolean endOfInput) {
+        long deadline = System.nanoTime() + timeoutMillis * 1_000_000L;
         var received = new ByteArrayOutputStream();
         try (var socket = new Socket()) {
             socket.connect(
-                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port), patienceMillis);
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port), timeoutMillis);
             socket.setTcpNoDelay(true);
             try {
                 socket.getOutputStream().write(request);
                 if (endOfInput) {
                     socket.shutdownOutput();
                 }
-            } catch (IOException refused) {
+            } catch (IOException ignored) {
                 // The server may respond to an oversized request and disconnect before it has been
                 // sent completely.
             }
             var buffer = new byte[65_536];
             while (true) {
-                long left = (deadline - System.nanoTime()) / 1_000_000;
-                if (left <= 0) {
-                    return new Answer(Answer.HANG, "", received.toString(UTF_8));
+                long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
+                if (remainingMillis <= 0) {
+                    return new Response(Response.HANG, "", received.toString(UTF_8));
                 }
-                socket.setSoTimeout((int) left);
+                socket.setSoTimeout((int) remainingMillis);
                 int n = socket.getInputStream().read(buffer);
                 if (n < 0) {
                     return parse(received.toByteArray());
@@ -75,13 +75,13 @@ final class RawHttp {
                 received.write(buffer, 0, n);
             }
         } catch (SocketTimeoutException hang) {
-            return new Answer(Answer.HANG, "", received.toString(UTF_8));
+            return new Response(Response.HANG, "", received.toString(UTF_8));
         } catch (IOException reset) {
             return parse(received.toByteArray());
         }
     }
 
-    private static Answer parse(byte[] bytes) {
+    private static Response parse(byte[] bytes) {
         String text = new String(bytes, ISO_8859_1);
         if (text.startsWith("HTTP/1.1 100 ")) {
             int next = text.indexOf("HTTP/1.1 ", 9);
@@ -89,39 +89,39 @@ final class RawHttp {
         }
         int end = text.indexOf("\r\n\r\n");
         if (end < 0 || !text.startsWith("HTTP/1.1 ")) {
-            return new Answer(Answer.NONE, text, "");
+            return new Response(Response.NONE, text, "");
         }
-        var answer =
-                new Answer(Integer.parseInt(text.substring(9, 12)), text.substring(0, end), "");
+        var response =
+                new Response(Integer.parseInt(text.substring(9, 12)), text.substring(0, end), "");
         byte[] body = text.substring(end + 4).getBytes(ISO_8859_1);
-        if (answer.header("Transfer-Encoding").equals("chunked")) {
+        if (response.header("Transfer-Encoding").equals("chunked")) {
             body = unchunk(body);
         }
-        if (answer.header("Content-Encoding").equals("gzip")) {
+        if (response.header("Content-Encoding").equals("gzip")) {
             body = gunzip(body);
         }
-        return new Answer(answer.status(), answer.head(), new String(body, UTF_8));
+        return new Response(response.status(), response.head(), new String(body, UTF_8));
     }
 
     private static byte[] unchunk(byte[] chunked) {
         var body = new ByteArrayOutputStream();
         String text = new String(chunked, ISO_8859_1);
-        int at = 0;
+        int offset = 0;
         while (true) {
-            int line = text.indexOf("\r\n", at);
-            int length = line < 0 ? 0 : Integer.parseInt(text.substring(at, line).strip(), 16);
+            int line = text.indexOf("\r\n", offset);
+            int length = line < 0 ? 0 : Integer.parseInt(text.substring(offset, line).strip(), 16);
             if (length == 0 || line + 2 + length > chunked.length) {
                 return body.toByteArray();
             }
             body.write(chunked, line + 2, length);
-            at = line + 2 + length + 2;
+            offset = line + 2 + length + 2;
         }
     }
 
     private static byte[] gunzip(byte[] zipped) {
         try (var in = new GZIPInputStream(new java.io.ByteArrayInputStream(zipped))) {
             return in.readAllBytes();
-        } catch (IOException cut) {
+        } catch (IOException truncated) {
             return zipped;
         }
     }

@@ -23,15 +23,15 @@ import registry.common.client.RegistryClient;
  */
 final class RegistrationLoad implements AutoCloseable {
     private static final int THREADS = 12;
-    private static final int SHOWN = 10;
-    private static final Duration PAUSE = Duration.ofMillis(5);
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final int MAX_REPORTED_LOSSES = 10;
+    private static final Duration RETRY_DELAY = Duration.ofMillis(5);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
     /**
      * The number of names per thread. Each name is overwritten repeatedly with increasing numbers,
      * like a re-registration.
      */
-    private static final int NAMES = 60;
+    private static final int NAMES_PER_THREAD = 60;
 
     private static final String CATALOG =
             "{'Node':'load%s','Address':'10.0.0.1','Service':{'Service':'load','ID':'%s','Meta':{'number':'%d'}}}";
@@ -42,7 +42,7 @@ final class RegistrationLoad implements AutoCloseable {
     private final AtomicInteger acknowledged = new AtomicInteger();
 
     /** The last acknowledged number, by "kind/name". */
-    private final Map<String, Integer> last = new ConcurrentHashMap<>();
+    private final Map<String, Integer> lastAcknowledged = new ConcurrentHashMap<>();
 
     private final List<Thread> threads = new ArrayList<>();
     private final int[] next = new int[THREADS];
@@ -78,12 +78,12 @@ final class RegistrationLoad implements AutoCloseable {
 
     /** Waits until {@code count} more writes have been acknowledged. */
     void awaitMore(int count) {
-        int until = acknowledged.get() + count;
+        int target = acknowledged.get() + count;
         Awaitility.await()
                 .pollDelay(0, TimeUnit.MILLISECONDS)
                 .pollInterval(2, TimeUnit.MILLISECONDS)
                 .atMost(60, TimeUnit.SECONDS)
-                .until(() -> acknowledged.get() >= until);
+                .until(() -> acknowledged.get() >= target);
     }
 
     /**
@@ -93,18 +93,18 @@ final class RegistrationLoad implements AutoCloseable {
     List<String> missing() throws IOException, InterruptedException {
         var missing = new ArrayList<String>();
         Map<String, Integer> present = present();
-        last.forEach((name, number) -> {
-            Integer there = present.get(name);
-            if (there == null || there < number) {
-                missing.add(name + ": acknowledged " + number + ", found " + there);
+        lastAcknowledged.forEach((name, number) -> {
+            Integer stored = present.get(name);
+            if (stored == null || stored < number) {
+                missing.add(name + ": acknowledged " + number + ", found " + stored);
             }
         });
-        if (missing.size() <= SHOWN) {
+        if (missing.size() <= MAX_REPORTED_LOSSES) {
             return missing;
         }
-        var some = new ArrayList<>(missing.subList(0, SHOWN));
-        some.add("... " + missing.size() + " of " + last.size() + " in total");
-        return some;
+        var sample = new ArrayList<>(missing.subList(0, MAX_REPORTED_LOSSES));
+        sample.add("... " + missing.size() + " of " + lastAcknowledged.size() + " in total");
+        return sample;
     }
 
     /**
@@ -137,8 +137,8 @@ final class RegistrationLoad implements AutoCloseable {
     }
 
     private JsonNode read(String path) throws IOException, InterruptedException {
-        var answer = agent.client().get(path, PATIENCE);
-        return answer.status() == 404 ? JSON.createArrayNode() : JSON.readTree(answer.body());
+        var response = agent.client().get(path, REQUEST_TIMEOUT);
+        return response.status() == 404 ? JSON.createArrayNode() : JSON.readTree(response.body());
     }
 
     /** Runs one writer until it is stopped, continuing after connection errors. */
@@ -147,9 +147,9 @@ final class RegistrationLoad implements AutoCloseable {
             while (running) {
                 try {
                     writeNext(client, id);
-                } catch (IOException gone) {
+                } catch (IOException e) {
                     // The agent is starting or was killed, so this write is not acknowledged.
-                    LockSupport.parkNanos(PAUSE.toNanos());
+                    LockSupport.parkNanos(RETRY_DELAY.toNanos());
                 }
             }
         } catch (InterruptedException e) {
@@ -159,7 +159,7 @@ final class RegistrationLoad implements AutoCloseable {
 
     private void writeNext(RegistryClient client, int id) throws IOException, InterruptedException {
         int number = ++next[id];
-        String name = id + "-" + (number / 3) % NAMES;
+        String name = id + "-" + (number / 3) % NAMES_PER_THREAD;
         switch (number % 3) {
             case 0 ->
                     put(
@@ -187,11 +187,13 @@ final class RegistrationLoad implements AutoCloseable {
 
     private void put(RegistryClient client, String name, int number, String path, String body)
             throws IOException, InterruptedException {
-        var answer =
+        var response =
                 client.put(
-                        path, body.replace('\'', '"').getBytes(StandardCharsets.UTF_8), PATIENCE);
-        if (answer.status() == 200) {
-            last.put(name, number);
+                        path,
+                        body.replace('\'', '"').getBytes(StandardCharsets.UTF_8),
+                        REQUEST_TIMEOUT);
+        if (response.status() == 200) {
+            lastAcknowledged.put(name, number);
             acknowledged.incrementAndGet();
         }
     }

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * invalid file leaves the running configuration unchanged.
  */
 final class ReloadIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir private Path consulD;
@@ -29,13 +29,15 @@ final class ReloadIT {
 
     @BeforeEach
     void startWithTwoFiles() throws IOException {
-        file(
+        writeConfig(
                 "web.json",
                 "{'service': {'name': 'web', 'port': 80, 'check': {'id': 'web-ttl', 'ttl': '24h'}}}");
-        file("db.json", "{'services': [{'name': 'db', 'port': 1}, {'name': 'cache', 'port': 2}]}");
-        file("key.json", "{'encrypt': 'MDEyMzQ1Njc4OWFiY2RlZg=='}");
+        writeConfig(
+                "db.json",
+                "{'services': [{'name': 'db', 'port': 1}, {'name': 'cache', 'port': 2}]}");
+        writeConfig("key.json", "{'encrypt': 'MDEyMzQ1Njc4OWFiY2RlZg=='}");
         agent = AgentProcess.agent().arguments("-config-dir", consulD.toString()).start();
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     for (String service : List.of("web", "db", "cache")) {
                         assertThat(instance(service).isMissingNode()).as(service).isFalse();
@@ -44,17 +46,19 @@ final class ReloadIT {
     }
 
     @Test
-    void onlyWhatChangedIsTouched() throws Exception {
+    void updatesOnlyChangedDefinitions() throws Exception {
         put("/v1/agent/check/pass/web-ttl?note=well", "");
         put("/v1/agent/service/register", "{'Name': 'by-api', 'Port': 3}");
         long web = modifyIndex("web");
         long cache = modifyIndex("cache");
         long check = checkIndex("web-ttl");
 
-        file("db.json", "{'services': [{'name': 'db', 'port': 11}, {'name': 'cache', 'port': 2}]}");
-        file("new.json", "{'service': {'name': 'new', 'port': 4}}");
+        writeConfig(
+                "db.json",
+                "{'services': [{'name': 'db', 'port': 11}, {'name': 'cache', 'port': 2}]}");
+        writeConfig("new.json", "{'service': {'name': 'new', 'port': 4}}");
         agent.signal("HUP");
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(11);
                     assertThat(instance("new").path("ServicePort").asInt()).isEqualTo(4);
@@ -71,35 +75,35 @@ final class ReloadIT {
         Launcher.Result reload = agent.cli("reload");
         assertThat(reload.out()).isEqualTo("Configuration reload triggered\n");
         assertThat(reload.exit()).isZero();
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(instance("new").isMissingNode()).isTrue());
         assertThat(modifyIndex("web")).isEqualTo(web);
         assertThat(checkIndex("web-ttl")).isEqualTo(check);
     }
 
     @Test
-    void aBadFileChangesNothingAndSaysWhere() throws Exception {
-        file("db.json", "{'services': [{'name': 'db', 'port': 99}]}");
-        file("zz.json", "{\n  'service': {\n    'name' 'bad'\n  }\n}");
-        var answer = agent.client().put("/v1/agent/reload", new byte[0], PATIENCE);
-        assertThat(answer.status()).isEqualTo(500);
-        assertThat(answer.text()).contains("zz.json").containsPattern("\\b3\\b");
+    void keepsConfigurationAndReportsLocationWhenFileIsInvalid() throws Exception {
+        writeConfig("db.json", "{'services': [{'name': 'db', 'port': 99}]}");
+        writeConfig("zz.json", "{\n  'service': {\n    'name' 'bad'\n  }\n}");
+        var response = agent.client().put("/v1/agent/reload", new byte[0], TIMEOUT);
+        assertThat(response.status()).isEqualTo(500);
+        assertThat(response.text()).contains("zz.json").containsPattern("\\b3\\b");
         assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(1);
         assertThat(instance("cache").path("ServicePort").asInt()).isEqualTo(2);
 
-        file("zz.json", "{'service': {'name': 'bad', 'prot': 1}}");
-        answer = agent.client().put("/v1/agent/reload", new byte[0], PATIENCE);
-        assertThat(answer.status()).isEqualTo(500);
-        assertThat(answer.text()).contains("zz.json").contains("prot");
+        writeConfig("zz.json", "{'service': {'name': 'bad', 'prot': 1}}");
+        response = agent.client().put("/v1/agent/reload", new byte[0], TIMEOUT);
+        assertThat(response.status()).isEqualTo(500);
+        assertThat(response.text()).contains("zz.json").contains("prot");
         assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(1);
 
         agent.signal("HUP");
-        await().atMost(PATIENCE).until(() -> agent.log().contains("zz.json"));
+        await().atMost(TIMEOUT).until(() -> agent.log().contains("zz.json"));
         assertThat(agent.isReady()).isTrue();
 
         Files.delete(consulD.resolve("zz.json"));
         put("/v1/agent/reload", "");
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     assertThat(instance("db").path("ServicePort").asInt()).isEqualTo(99);
                     assertThat(instance("cache").isMissingNode()).isTrue();
@@ -107,31 +111,31 @@ final class ReloadIT {
     }
 
     @Test
-    void aKeyThatTheKeyringHasNeedsNoRestart() throws Exception {
+    void requiresNoRestartWhenEncryptKeyIsInKeyring() throws Exception {
         String next = "ZmVkY2JhOTg3NjU0MzIxMA==";
         for (String method : List.of("POST", "PUT")) {
             byte[] key = ("{\"Key\": \"" + next + "\"}").getBytes(StandardCharsets.UTF_8);
-            assertThat(agent.client().send(method, "/v1/operator/keyring", key, PATIENCE).status())
+            assertThat(agent.client().send(method, "/v1/operator/keyring", key, TIMEOUT).status())
                     .isEqualTo(200);
         }
-        file("key.json", "{'encrypt': '" + next + "'}");
+        writeConfig("key.json", "{'encrypt': '" + next + "'}");
         put("/v1/agent/reload", "");
-        await().atMost(PATIENCE).until(() -> agent.log().contains("reloaded"));
+        await().atMost(TIMEOUT).until(() -> agent.log().contains("reloaded"));
         assertThat(agent.log()).doesNotContain("need a restart");
     }
 
-    private void file(String name, String text) throws IOException {
+    private void writeConfig(String name, String text) throws IOException {
         Files.writeString(consulD.resolve(name), text.replace('\'', '"'));
     }
 
     private void put(String path, String body) throws Exception {
-        var answer =
+        var response =
                 agent.client()
                         .put(
                                 path,
                                 body.replace('\'', '"').getBytes(StandardCharsets.UTF_8),
-                                PATIENCE);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+                                TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
     /**
@@ -159,6 +163,6 @@ final class ReloadIT {
     }
 
     private JsonNode get(String path) throws Exception {
-        return JSON.readTree(agent.client().get(path, PATIENCE).body());
+        return JSON.readTree(agent.client().get(path, TIMEOUT).body());
     }
 }

@@ -44,13 +44,14 @@ import registry.common.client.RegistryClient;
  */
 @ExtendWith(NodeLogs.class)
 final class RollingReplacementIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(90);
-    private static final Duration ASK = Duration.ofSeconds(10);
-    private static final int PER_SECOND = 20;
-    private static final Path EARLIER = Launcher.home().resolveSibling("earlier/bin/registry");
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final int REQUESTS_PER_SECOND = 20;
+    private static final Path PREVIOUS_RELEASE =
+            Launcher.home().resolveSibling("earlier/bin/registry");
 
     /** A DNS query for the SRV records of web.service.consul. */
-    private static final byte[] QUESTION =
+    private static final byte[] SRV_QUERY =
             "\0\1\1\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\41\0\1".getBytes(US_ASCII);
 
     /** The kinds of replacement. */
@@ -81,32 +82,32 @@ final class RollingReplacementIT {
     private final Random random = new Random(seed);
     private final Map<Node, HttpServer> instances = new LinkedHashMap<>();
     private final Map<Node, String> addresses = new LinkedHashMap<>();
-    private final List<Node> ofEarlierVersion = new ArrayList<>();
-    private final List<Node> turns = new ArrayList<>();
-    private int machines;
+    private final List<Node> previousReleaseNodes = new ArrayList<>();
+    private final List<Node> replacementOrder = new ArrayList<>();
+    private int replacedHosts;
     private String key = newKey();
 
     /** The snapshot saved in an earlier step. */
-    private byte[] data;
+    private byte[] snapshot;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private Certificates certificates;
     private Cluster cluster;
-    private Process companion;
+    private Process registryHaproxy;
     private SteadyLoad load;
 
     @Test
-    void eachIsReplacedOnce() throws Exception {
+    void failsNoRequestWhenEachPartIsReplaced() throws Exception {
         start(Cluster.of(3).clients(3), 0);
         replace(List.of(Step.SERVER, Step.CLIENT, Step.CERTIFICATE, Step.GOSSIP_KEY, Step.DATA));
     }
 
     @Tag("soak")
     @Test
-    void everythingIsReplacedAgainAndAgain() throws Exception {
+    void failsNoRequestDuringRepeatedReplacements() throws Exception {
         start(Cluster.of(3).clients(4).clocks(), 2);
-        IntPredicate more = Soak.rounds();
-        for (int round = 0; more.test(round); round++) {
+        IntPredicate hasNextRound = Soak.rounds();
+        for (int round = 0; hasNextRound.test(round); round++) {
             replace(List.of(Step.values()));
         }
     }
@@ -117,11 +118,11 @@ final class RollingReplacementIT {
      * @param previousReleaseClients the number of client agents that run the previous release, if
      *     it has been built
      */
-    private void start(Cluster.Builder plan, int earlier) throws Exception {
+    private void start(Cluster.Builder builder, int previousReleaseClients) throws Exception {
         System.out.println("rolling replacement: seed " + seed);
-        certificates = Certificates.in(folder);
+        certificates = Certificates.in(directory);
         cluster =
-                plan.onLoopback()
+                builder.onLoopback()
                         .with("encrypt", key)
                         .with("ca_file", certificates.ca().toString())
                         .with("cert_file", certificates.agent().toString())
@@ -131,25 +132,29 @@ final class RollingReplacementIT {
                         .with("verify_outgoing", true)
                         .with("verify_server_hostname", true)
                         .prepare();
-        turns.addAll(cluster.nodes());
-        Collections.shuffle(turns, random);
+        replacementOrder.addAll(cluster.nodes());
+        Collections.shuffle(replacementOrder, random);
         cluster.servers().forEach(server -> addresses.put(server, server.address()));
         for (Node client : cluster.clients()) {
             startInstance(client);
-            if (Files.exists(EARLIER) && ofEarlierVersion.size() < earlier) {
-                client.agent().command(EARLIER);
-                ofEarlierVersion.add(client);
+            if (Files.exists(PREVIOUS_RELEASE)
+                    && previousReleaseNodes.size() < previousReleaseClients) {
+                client.agent().command(PREVIOUS_RELEASE);
+                previousReleaseNodes.add(client);
             }
         }
         cluster.restart(cluster.nodes());
-        int front = Ports.free(1)[0];
-        startHaproxy(front);
-        try (var client = new RegistryClient(URI.create("http://127.0.0.1:" + front), null)) {
-            await().atMost(PATIENCE).ignoreExceptions().until(() -> client.get("/", ASK).isOk());
+        int frontendPort = Ports.free(1)[0];
+        startHaproxy(frontendPort);
+        try (var client =
+                new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null)) {
+            await().atMost(TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> client.get("/", REQUEST_TIMEOUT).isOk());
         }
-        load = new SteadyLoad(front, PER_SECOND);
-        check("start");
-        save();
+        load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND);
+        awaitConsistentState("start");
+        saveSnapshot();
     }
 
     /**
@@ -190,12 +195,12 @@ final class RollingReplacementIT {
                                         "1s")));
     }
 
-    private void startHaproxy(int front) throws IOException {
+    private void startHaproxy(int frontendPort) throws IOException {
         List<String> agents =
                 cluster.clients().stream().map(node -> node.client().agent().toString()).toList();
-        Path input =
+        Path configFile =
                 Files.writeString(
-                        folder.resolve("haproxy.yaml"),
+                        directory.resolve("haproxy.yaml"),
                         """
                         agents: %s
                         data_dir: data
@@ -203,55 +208,60 @@ final class RollingReplacementIT {
                         services:
                           web: {bind: "127.0.0.1:%d", check: {path: /}}
                         """
-                                .formatted(agents, front));
-        companion = Launcher.startRegistryHaproxy(input, folder.resolve("companion.log"));
+                                .formatted(agents, frontendPort));
+        registryHaproxy =
+                Launcher.startRegistryHaproxy(configFile, directory.resolve("companion.log"));
     }
 
     private void replace(List<Step> steps) throws Exception {
         var order = new ArrayList<>(steps);
         Collections.shuffle(order, random);
         for (Step step : order) {
-            long began = System.nanoTime();
+            long startNanos = System.nanoTime();
             replace(step);
-            check(step.toString());
+            awaitConsistentState(step.toString());
             System.out.printf(
-                    "rolling replacement: %s %.1f s%n", step, (System.nanoTime() - began) / 1e9);
+                    "rolling replacement: %s %.1f s%n",
+                    step, (System.nanoTime() - startNanos) / 1e9);
             if (random.nextInt(3) == 0) {
-                save();
+                saveSnapshot();
             }
         }
     }
 
     private void replace(Step step) throws Exception {
         switch (step) {
-            case SERVER -> replaceMachine(cluster.servers());
-            case CLIENT -> replaceMachine(cluster.clients());
+            case SERVER -> replaceHost(cluster.servers());
+            case CLIENT -> replaceHost(cluster.clients());
             case CERTIFICATE -> {
-                Certificates.create(folder, "cert create -server");
+                Certificates.create(directory, "cert create -server");
                 for (Path old : List.of(certificates.agent(), certificates.agentKey())) {
-                    String made = old.getFileName().toString().replace("-0", "-1");
-                    Files.move(folder.resolve(made), old, StandardCopyOption.REPLACE_EXISTING);
+                    String newFileName = old.getFileName().toString().replace("-0", "-1");
+                    Files.move(
+                            directory.resolve(newFileName),
+                            old,
+                            StandardCopyOption.REPLACE_EXISTING);
                 }
                 for (Node node : cluster.nodes()) {
-                    ask(node, "PUT", "/v1/agent/reload", "");
+                    send(node, "PUT", "/v1/agent/reload", "");
                 }
             }
             case GOSSIP_KEY -> {
                 String old = key;
                 key = newKey();
-                Node node = any(cluster.nodes());
-                ask(node, "POST", "/v1/operator/keyring", "{\"Key\": \"" + key + "\"}");
-                ask(node, "PUT", "/v1/operator/keyring", "{\"Key\": \"" + key + "\"}");
-                ask(node, "DELETE", "/v1/operator/keyring", "{\"Key\": \"" + old + "\"}");
+                Node node = randomNode(cluster.nodes());
+                send(node, "POST", "/v1/operator/keyring", "{\"Key\": \"" + key + "\"}");
+                send(node, "PUT", "/v1/operator/keyring", "{\"Key\": \"" + key + "\"}");
+                send(node, "DELETE", "/v1/operator/keyring", "{\"Key\": \"" + old + "\"}");
                 cluster.nodes().forEach(each -> each.agent().reconfigure("encrypt", key));
             }
             case DATA -> {
-                Node node = any(cluster.nodes());
-                assertThat(node.client().put("/v1/snapshot", data, PATIENCE).isOk()).isTrue();
+                Node node = randomNode(cluster.nodes());
+                assertThat(node.client().put("/v1/snapshot", snapshot, TIMEOUT).isOk()).isTrue();
             }
             case VERSION -> {
-                if (!ofEarlierVersion.isEmpty()) {
-                    Node node = ofEarlierVersion.removeFirst();
+                if (!previousReleaseNodes.isEmpty()) {
+                    Node node = previousReleaseNodes.removeFirst();
                     node.kill();
                     node.agent().command(Launcher.registry());
                     node.restart();
@@ -259,7 +269,7 @@ final class RollingReplacementIT {
             }
             case CLOCK -> {
                 if (cluster.hasClocks()) {
-                    any(cluster.nodes()).setClock(Duration.ofHours(2));
+                    randomNode(cluster.nodes()).setClock(Duration.ofHours(2));
                 }
             }
         }
@@ -270,23 +280,23 @@ final class RollingReplacementIT {
      * summary reports a node as flapping if it is replaced three times in a minute. Only the node
      * name and the HTTP API address, which this test uses, are kept.
      */
-    private void replaceMachine(List<Node> nodes) throws IOException {
-        Node node = turns.stream().filter(nodes::contains).findFirst().orElseThrow();
-        turns.remove(node);
-        turns.add(node);
+    private void replaceHost(List<Node> nodes) throws IOException {
+        Node node = replacementOrder.stream().filter(nodes::contains).findFirst().orElseThrow();
+        replacementOrder.remove(node);
+        replacementOrder.add(node);
         node.kill();
         node.wipe();
         if (!node.isServer()) {
             startInstance(node);
         }
-        String address = node.address().replaceAll("\\d+$", "") + (20 + ++machines);
+        String address = node.address().replaceAll("\\d+$", "") + (20 + ++replacedHosts);
         node.agent().reconfigure("bind_addr", address);
         if (node.isServer()) {
             addresses.put(node, address);
         }
         node.agent().reconfigure("retry_join", List.copyOf(addresses.values()));
         node.agent().command(Launcher.registry());
-        ofEarlierVersion.remove(node);
+        previousReleaseNodes.remove(node);
         node.restart();
     }
 
@@ -294,18 +304,25 @@ final class RollingReplacementIT {
      * Waits until the catalog, DNS, the health summary and HAProxy match the expected state, and
      * asserts that no request has failed.
      */
-    private void check(String step) {
+    private void awaitConsistentState(String step) {
         long since = System.nanoTime();
         var ports = new TreeSet<Integer>();
         instances.values().forEach(each -> ports.add(each.getAddress().getPort()));
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
                 .untilAsserted(() -> {
                     for (Node node : cluster.nodes()) {
-                        assertThat(passing(node)).as(node.name()).isEqualTo(ports);
+                        assertThat(passingPorts(node)).as(node.name()).isEqualTo(ports);
                     }
-                    assertThat(recordsAt(any(cluster.nodes()))).isEqualTo(ports.size());
-                    assertThat(ask(any(cluster.nodes()), "GET", "/v1/health/summary", "").text())
+                    assertThat(countSrvRecords(randomNode(cluster.nodes())))
+                            .isEqualTo(ports.size());
+                    assertThat(
+                                    send(
+                                                    randomNode(cluster.nodes()),
+                                                    "GET",
+                                                    "/v1/health/summary",
+                                                    "")
+                                            .text())
                             .contains("\"Message\":\"Cluster is healthy\"");
                     assertThat(cluster.clients())
                             .allMatch(client -> load.hasSeen(client.name(), since));
@@ -314,27 +331,27 @@ final class RollingReplacementIT {
         assertThat(cluster.unexpectedlyExitedNodes()).isEmpty();
     }
 
-    private static TreeSet<Integer> passing(Node node) throws Exception {
+    private static TreeSet<Integer> passingPorts(Node node) throws Exception {
         var ports = new TreeSet<Integer>();
-        byte[] instances = ask(node, "GET", "/v1/health/service/web?passing", "").body();
+        byte[] instances = send(node, "GET", "/v1/health/service/web?passing", "").body();
         Json.tree(instances).forEach(each -> ports.add(each.path("Service").path("Port").asInt()));
         return ports;
     }
 
     /** Returns the number of SRV records that the node returns for the service. */
-    private static int recordsAt(Node node) throws IOException {
+    private static int countSrvRecords(Node node) throws IOException {
         try (var socket = new DatagramSocket()) {
-            socket.setSoTimeout((int) ASK.toMillis());
+            socket.setSoTimeout((int) REQUEST_TIMEOUT.toMillis());
             socket.connect(new InetSocketAddress(node.address(), 8600));
-            socket.send(new DatagramPacket(QUESTION, QUESTION.length));
-            var answer = new DatagramPacket(new byte[512], 512);
-            socket.receive(answer);
-            return answer.getData()[7];
+            socket.send(new DatagramPacket(SRV_QUERY, SRV_QUERY.length));
+            var response = new DatagramPacket(new byte[512], 512);
+            socket.receive(response);
+            return response.getData()[7];
         }
     }
 
-    private void save() throws Exception {
-        data = ask(any(cluster.nodes()), "GET", "/v1/snapshot", "").body();
+    private void saveSnapshot() throws Exception {
+        snapshot = send(randomNode(cluster.nodes()), "GET", "/v1/snapshot", "").body();
     }
 
     private String newKey() {
@@ -343,14 +360,14 @@ final class RollingReplacementIT {
         return Base64.getEncoder().encodeToString(bytes);
     }
 
-    private static RegistryClient.Response ask(Node node, String method, String path, String body)
+    private static RegistryClient.Response send(Node node, String method, String path, String body)
             throws Exception {
-        var answer = node.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
-        assertThat(answer.isOk()).as("%s %s: %s", node, path, answer.text()).isTrue();
-        return answer;
+        var response = node.client().send(method, path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.isOk()).as("%s %s: %s", node, path, response.text()).isTrue();
+        return response;
     }
 
-    private Node any(List<Node> nodes) {
+    private Node randomNode(List<Node> nodes) {
         return nodes.get(random.nextInt(nodes.size()));
     }
 
@@ -359,9 +376,9 @@ final class RollingReplacementIT {
         if (load != null) {
             load.close();
         }
-        if (companion != null) {
-            companion.destroy();
-            companion.waitFor(20, TimeUnit.SECONDS);
+        if (registryHaproxy != null) {
+            registryHaproxy.destroy();
+            registryHaproxy.waitFor(20, TimeUnit.SECONDS);
         }
         if (cluster != null) {
             cluster.close();

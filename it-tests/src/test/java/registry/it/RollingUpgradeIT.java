@@ -23,13 +23,14 @@ import registry.common.client.RegistryClient;
  * time, while a client writes. {@code dev/earlier.sh} builds the previous release.
  */
 final class RollingUpgradeIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
-    private static final Duration CALL = Duration.ofSeconds(15);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(15);
 
     /** The delay between writes, which leaves CPU time for starting agents. */
-    private static final Duration PACE = Duration.ofMillis(20);
+    private static final Duration WRITE_INTERVAL = Duration.ofMillis(20);
 
-    private static final Path EARLIER = Launcher.home().resolveSibling("earlier/bin/registry");
+    private static final Path PREVIOUS_RELEASE =
+            Launcher.home().resolveSibling("earlier/bin/registry");
 
     /** A background client that writes consecutively numbered keys until it is stopped. */
     private static final class Writer implements AutoCloseable {
@@ -48,12 +49,14 @@ final class RollingUpgradeIT {
             for (int number = 1; !stopped.get(); number++) {
                 try {
                     byte[] value = Integer.toString(number).getBytes(UTF_8);
-                    if (client.put("/v1/kv/upgrade/" + number, value, CALL).text().equals("true")) {
+                    if (client.put("/v1/kv/upgrade/" + number, value, REQUEST_TIMEOUT)
+                            .text()
+                            .equals("true")) {
                         acknowledged.add(number);
                         count.incrementAndGet();
                     }
-                    Thread.sleep(PACE);
-                } catch (IOException noAnswer) {
+                    Thread.sleep(WRITE_INTERVAL);
+                } catch (IOException ignored) {
                     // The outcome is unknown, so the write does not count as acknowledged.
                 } catch (InterruptedException e) {
                     return;
@@ -64,7 +67,7 @@ final class RollingUpgradeIT {
         /** Waits until this many more writes have been acknowledged. */
         void awaitMore(int writes) {
             int target = count.get() + writes;
-            await().atMost(PATIENCE).until(() -> count.get() >= target);
+            await().atMost(TIMEOUT).until(() -> count.get() >= target);
         }
 
         List<Integer> stop() throws InterruptedException {
@@ -80,10 +83,11 @@ final class RollingUpgradeIT {
         }
     }
 
-    private static AgentProcess earlier(String name, boolean server, List<String> join) {
+    private static AgentProcess previousReleaseAgent(
+            String name, boolean server, List<String> join) {
         AgentProcess.Builder setup =
                 AgentProcess.agent()
-                        .command(EARLIER)
+                        .command(PREVIOUS_RELEASE)
                         .with("node_name", name)
                         .with("server", server)
                         .with("retry_join", join);
@@ -92,27 +96,31 @@ final class RollingUpgradeIT {
     }
 
     private static void awaitMembers(AgentProcess agent, int alive) {
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .until(() -> {
-                    String members = agent.client().get("/v1/agent/members", CALL).text();
+                    String members =
+                            agent.client().get("/v1/agent/members", REQUEST_TIMEOUT).text();
                     return members.split("\"Status\":1", -1).length - 1 == alive;
                 });
     }
 
     private static void register(AgentProcess agent, byte[] node) throws Exception {
-        assertThat(agent.client().put("/v1/catalog/register", node, CALL).isOk()).isTrue();
+        assertThat(agent.client().put("/v1/catalog/register", node, REQUEST_TIMEOUT).isOk())
+                .isTrue();
     }
 
-    private static String external(AgentProcess server) throws Exception {
-        return server.client().get("/v1/catalog/node/ext?stale", CALL).text();
+    private static String readExternalNode(AgentProcess server) throws Exception {
+        return server.client().get("/v1/catalog/node/ext?stale", REQUEST_TIMEOUT).text();
     }
 
     /** Transfers leadership to s2 and waits until it is the leader. */
-    private static void lead(AgentProcess second) {
-        await().atMost(PATIENCE)
+    private static void transferLeadershipToS2(AgentProcess second) {
+        await().atMost(TIMEOUT)
                 .until(() -> {
                     byte[] peers =
-                            second.client().get("/v1/operator/raft/configuration", CALL).body();
+                            second.client()
+                                    .get("/v1/operator/raft/configuration", REQUEST_TIMEOUT)
+                                    .body();
                     for (JsonNode peer : Json.tree(peers).path("Servers")) {
                         if (peer.path("Node").asText().equals("s2")) {
                             String id = "-id=" + peer.path("ID").asText();
@@ -126,27 +134,30 @@ final class RollingUpgradeIT {
     }
 
     @Test
-    void serversAreReplacedOneByOneUnderLoad() throws Exception {
-        assumeTrue(Files.exists(EARLIER), "the previous release has not been built");
+    void keepsAcknowledgedWritesDuringRollingUpgrade() throws Exception {
+        assumeTrue(Files.exists(PREVIOUS_RELEASE), "the previous release has not been built");
         int[] ports = Ports.free(5);
         List<String> join = List.of("127.0.0.1:" + ports[2]);
         var first =
                 AgentProcess.agent()
-                        .command(EARLIER)
+                        .command(PREVIOUS_RELEASE)
                         .ports(ports)
                         .with("node_name", "s1")
                         .with("bootstrap_expect", 3)
                         .with("retry_join", join)
                         .prepare();
         try (first;
-                AgentProcess second = earlier("s2", true, join);
-                AgentProcess third = earlier("s3", true, join);
-                AgentProcess client = earlier("c1", false, join)) {
+                AgentProcess second = previousReleaseAgent("s2", true, join);
+                AgentProcess third = previousReleaseAgent("s3", true, join);
+                AgentProcess client = previousReleaseAgent("c1", false, join)) {
             List<AgentProcess> all = List.of(first, second, third, client);
             all.forEach(AgentProcess::spawn);
             all.forEach(AgentProcess::awaitReady);
             byte[] service = "{\"Name\":\"web\",\"Port\":80}".getBytes(UTF_8);
-            assertThat(client.client().put("/v1/agent/service/register", service, CALL).isOk())
+            assertThat(
+                            client.client()
+                                    .put("/v1/agent/service/register", service, REQUEST_TIMEOUT)
+                                    .isOk())
                     .isTrue();
             byte[] external =
                     """
@@ -158,7 +169,7 @@ final class RollingUpgradeIT {
                 for (AgentProcess server : List.of(first, second, third)) {
                     writer.awaitMore(20);
                     if (server == third) {
-                        lead(second);
+                        transferLeadershipToS2(second);
                         register(second, external);
                     }
                     server.kill();
@@ -173,29 +184,33 @@ final class RollingUpgradeIT {
             // its index alone.
             register(third, external);
             for (AgentProcess server : List.of(first, second, third)) {
-                await().atMost(PATIENCE)
+                await().atMost(TIMEOUT)
                         .untilAsserted(() ->
-                                assertThat(external(server))
+                                assertThat(readExternalNode(server))
                                         .contains("\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}")
-                                        .isEqualTo(external(third)));
+                                        .isEqualTo(readExternalNode(third)));
             }
             client.kill();
             client.command(Launcher.registry());
             client.restart();
             awaitMembers(client, 4);
-            String keys = client.client().get("/v1/kv/upgrade/?keys", CALL).text();
+            String keys = client.client().get("/v1/kv/upgrade/?keys", REQUEST_TIMEOUT).text();
             assertThat(written).allMatch(number -> keys.contains("\"upgrade/" + number + "\""));
-            assertThat(client.client().get("/v1/health/service/web?passing", CALL).text())
+            assertThat(
+                            client.client()
+                                    .get("/v1/health/service/web?passing", REQUEST_TIMEOUT)
+                                    .text())
                     .contains("\"Node\":\"c1\"");
         }
     }
 
-    private static AgentProcess site(Path command, String datacenter, int[] ports, int[] far) {
+    private static AgentProcess federatedServer(
+            Path command, String datacenter, int[] ports, int[] remotePorts) {
         return AgentProcess.agent()
                 .command(command)
                 .ports(ports)
                 .with("datacenter", datacenter)
-                .with("retry_join_wan", List.of("127.0.0.1:" + far[3]))
+                .with("retry_join_wan", List.of("127.0.0.1:" + remotePorts[3]))
                 .prepare();
     }
 
@@ -204,34 +219,37 @@ final class RollingUpgradeIT {
      * wrong datacenter.
      */
     @Test
-    void anotherDatacenterMayBeOfTheEarlierVersion() throws Exception {
-        assumeTrue(Files.exists(EARLIER), "the previous release has not been built");
+    void federatesWithDatacenterOnPreviousRelease() throws Exception {
+        assumeTrue(Files.exists(PREVIOUS_RELEASE), "the previous release has not been built");
         int[] ports = Ports.free(5);
-        int[] far = Ports.free(5);
+        int[] remotePorts = Ports.free(5);
         AgentProcess.Builder client =
                 AgentProcess.agent()
                         .with("datacenter", "dc2")
                         .with("node_name", "c1")
                         .with("server", false)
-                        .with("retry_join", List.of("127.0.0.1:" + far[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + remotePorts[2]))
                         .without("bootstrap_expect");
-        try (AgentProcess here = site(Launcher.registry(), "dc1", ports, far);
-                AgentProcess there = site(EARLIER, "dc2", far, ports);
-                AgentProcess behind = client.prepare()) {
-            List<AgentProcess> all = List.of(here, there, behind);
+        try (AgentProcess dc1Server =
+                        federatedServer(Launcher.registry(), "dc1", ports, remotePorts);
+                AgentProcess dc2Server =
+                        federatedServer(PREVIOUS_RELEASE, "dc2", remotePorts, ports);
+                AgentProcess dc2Client = client.prepare()) {
+            List<AgentProcess> all = List.of(dc1Server, dc2Server, dc2Client);
             all.forEach(AgentProcess::spawn);
             all.forEach(AgentProcess::awaitReady);
-            here.client().put("/v1/kv/site", "dc1".getBytes(UTF_8), CALL);
-            there.client().put("/v1/kv/site", "dc2".getBytes(UTF_8), CALL);
+            dc1Server.client().put("/v1/kv/site", "dc1".getBytes(UTF_8), REQUEST_TIMEOUT);
+            dc2Server.client().put("/v1/kv/site", "dc2".getBytes(UTF_8), REQUEST_TIMEOUT);
             for (AgentProcess agent : all) {
                 for (String datacenter : List.of("dc1", "dc2")) {
                     String path = "/v1/kv/site?raw&dc=" + datacenter;
-                    await().atMost(PATIENCE)
+                    await().atMost(TIMEOUT)
                             .until(() -> {
-                                RegistryClient.Response answer = agent.client().get(path, CALL);
-                                assertThat(answer.isOk() ? answer.text() : datacenter)
+                                RegistryClient.Response response =
+                                        agent.client().get(path, REQUEST_TIMEOUT);
+                                assertThat(response.isOk() ? response.text() : datacenter)
                                         .isEqualTo(datacenter);
-                                return answer.isOk();
+                                return response.isOk();
                             });
                 }
             }

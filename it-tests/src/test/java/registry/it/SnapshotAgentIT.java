@@ -14,11 +14,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
 final class SnapshotAgentIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @TempDir private Path dir;
 
-    private List<Path> saved() throws IOException {
+    private List<Path> savedSnapshots() throws IOException {
         if (!Files.isDirectory(dir.resolve("saved"))) {
             return List.of();
         }
@@ -27,14 +27,15 @@ final class SnapshotAgentIT {
         }
     }
 
-    private void awaitAnother(Path newest) {
+    private void awaitNewerSnapshot(Path newest) {
         Awaitility.await()
-                .atMost(PATIENCE)
-                .until(() -> !saved().isEmpty() && !saved().getLast().equals(newest));
+                .atMost(TIMEOUT)
+                .until(() ->
+                        !savedSnapshots().isEmpty() && !savedSnapshots().getLast().equals(newest));
     }
 
     @Test
-    void aServerSavesThemAndGoesOnAfterAKill() throws Exception {
+    void savesSnapshotsAndResumesAfterKill() throws Exception {
         try (AgentProcess agent =
                 AgentProcess.agent()
                         .with(
@@ -44,28 +45,34 @@ final class SnapshotAgentIT {
                                         "local_storage",
                                                 Map.of("path", dir.resolve("saved").toString())))
                         .start()) {
-            agent.client().put("/v1/kv/a", new byte[] {1}, PATIENCE);
-            awaitAnother(dir);
-            awaitAnother(saved().getLast());
+            agent.client().put("/v1/kv/a", new byte[] {1}, TIMEOUT);
+            awaitNewerSnapshot(dir);
+            awaitNewerSnapshot(savedSnapshots().getLast());
             agent.kill();
-            Path newest = saved().getLast();
+            Path newest = savedSnapshots().getLast();
             agent.restart();
-            awaitAnother(newest);
+            awaitNewerSnapshot(newest);
             Awaitility.await()
-                    .atMost(PATIENCE)
+                    .atMost(TIMEOUT)
                     .until(() ->
                             agent.client()
-                                    .get("/v1/agent/metrics", PATIENCE)
+                                    .get("/v1/agent/metrics", TIMEOUT)
                                     .text()
                                     .contains("snapshot_agent.last_success"));
-            assertThat(saved()).hasSizeBetween(1, 3);
+            assertThat(savedSnapshots()).hasSizeBetween(1, 3);
         }
-        assertThat(Launcher.run("", "snapshot", "inspect", saved().getLast().toString()).exit())
+        assertThat(
+                        Launcher.run(
+                                        "",
+                                        "snapshot",
+                                        "inspect",
+                                        savedSnapshots().getLast().toString())
+                                .exit())
                 .isZero();
     }
 
     @Test
-    void anotherServerSavesThemWhenTheFirstLeaves() throws Exception {
+    void nextServerSavesSnapshotsWhenFirstLeaves() throws Exception {
         try (Cluster cluster =
                 Cluster.of(3)
                         .with(
@@ -75,10 +82,10 @@ final class SnapshotAgentIT {
                                         "local_storage",
                                                 Map.of("path", dir.resolve("saved").toString())))
                         .start()) {
-            awaitAnother(dir);
+            awaitNewerSnapshot(dir);
             // The server whose name sorts first saves the snapshots.
             cluster.servers().getFirst().leave();
-            awaitAnother(saved().getLast());
+            awaitNewerSnapshot(savedSnapshots().getLast());
         }
     }
 }

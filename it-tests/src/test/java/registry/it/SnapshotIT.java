@@ -27,14 +27,14 @@ import registry.common.os.DurableFiles;
 
 /** Tests that snapshots are restored atomically, into the same cluster or a different one. */
 final class SnapshotIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final int KEYS = 40;
     private static final int VALUE_BYTES = 60_000;
 
     @TempDir private Path dir;
 
     private static void put(AgentProcess agent, String key, byte[] value) throws Exception {
-        assertThat(agent.client().put("/v1/kv/" + key, value, PATIENCE).text()).isEqualTo("true");
+        assertThat(agent.client().put("/v1/kv/" + key, value, TIMEOUT).text()).isEqualTo("true");
     }
 
     private static byte[] save(AgentProcess agent) throws IOException {
@@ -59,13 +59,13 @@ final class SnapshotIT {
     /**
      * Asserts that all keys were written by the same call to {@link #fill}, and returns its seed.
      */
-    private static long filling(AgentProcess agent) throws Exception {
-        long seed = Long.parseLong(agent.client().get("/v1/kv/which?raw", PATIENCE).text());
+    private static long verifiedSeed(AgentProcess agent) throws Exception {
+        long seed = Long.parseLong(agent.client().get("/v1/kv/which?raw", TIMEOUT).text());
         var random = new Random(seed);
         var value = new byte[VALUE_BYTES];
         for (int i = 0; i < KEYS; i++) {
             random.nextBytes(value);
-            assertThat(agent.client().get("/v1/kv/many/" + i + "?raw", PATIENCE).body())
+            assertThat(agent.client().get("/v1/kv/many/" + i + "?raw", TIMEOUT).body())
                     .as("key %d of data set %d", i, seed)
                     .isEqualTo(value);
         }
@@ -73,21 +73,22 @@ final class SnapshotIT {
     }
 
     @Test
-    void aRestoreWakesWhoWaitsAndNoIndexFalls() throws Exception {
+    void restoreWakesBlockingQueriesWithHigherIndex() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
             put(agent, "a", "saved".getBytes(UTF_8));
             Path file = Files.write(dir.resolve("a.snap"), save(agent));
             put(agent, "a", "later".getBytes(UTF_8));
-            long index = agent.client().get("/v1/kv/a", PATIENCE).index().orElseThrow();
-            CompletableFuture<Response> waiting = held(agent, "/v1/kv/a?wait=30s&index=" + index);
+            long index = agent.client().get("/v1/kv/a", TIMEOUT).index().orElseThrow();
+            CompletableFuture<Response> waiting =
+                    getAsync(agent, "/v1/kv/a?wait=30s&index=" + index);
             CompletableFuture<Response> listing =
-                    held(agent, "/v1/catalog/nodes?wait=30s&index=" + index);
+                    getAsync(agent, "/v1/catalog/nodes?wait=30s&index=" + index);
             assertThat(agent.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
             assertThat(waiting.get(10, TimeUnit.SECONDS).index().orElseThrow())
                     .isGreaterThan(index);
             assertThat(listing.get(10, TimeUnit.SECONDS).index().orElseThrow())
                     .isGreaterThan(index);
-            assertThat(agent.client().get("/v1/kv/a?raw", PATIENCE).text()).isEqualTo("saved");
+            assertThat(agent.client().get("/v1/kv/a?raw", TIMEOUT).text()).isEqualTo("saved");
         }
     }
 
@@ -96,7 +97,7 @@ final class SnapshotIT {
      * critical.
      */
     @Test
-    void afterARestoreAnAgentsOwnWordCounts() throws Exception {
+    void agentStateOverridesRestoredCatalog() throws Exception {
         int[] ports = Ports.free(5);
         Path data = dir.resolve("c");
         try (AgentProcess server = AgentProcess.agent().ports(ports).start();
@@ -111,26 +112,26 @@ final class SnapshotIT {
                                         Map.of("name", "web", "check", Map.of("ttl", "1h")))
                                 .dataDir(data)
                                 .start()) {
-            client.client().put("/v1/agent/check/pass/service:web", new byte[0], PATIENCE);
+            client.client().put("/v1/agent/check/pass/service:web", new byte[0], TIMEOUT);
             Path saved = Files.write(dir.resolve("a.snap"), save(server));
             client.signal("INT");
-            client.awaitExit(PATIENCE);
+            client.awaitExit(TIMEOUT);
             DurableFiles.deleteTree(data);
             client.restart();
             byte[] another = "{\"Name\": \"new\"}".getBytes(UTF_8);
-            client.client().put("/v1/agent/service/register", another, PATIENCE);
+            client.client().put("/v1/agent/service/register", another, TIMEOUT);
             assertThat(server.client().upload("/v1/snapshot", saved).status()).isEqualTo(200);
             await().atMost(Duration.ofSeconds(10))
                     .untilAsserted(() -> {
-                        assertThat(usable(server, "web")).isEqualTo("[]");
-                        assertThat(usable(server, "new")).contains("\"Node\":\"c\"");
+                        assertThat(passingInstances(server, "web")).isEqualTo("[]");
+                        assertThat(passingInstances(server, "new")).contains("\"Node\":\"c\"");
                     });
         }
     }
 
-    private static String usable(AgentProcess agent, String service) throws Exception {
+    private static String passingInstances(AgentProcess agent, String service) throws Exception {
         String path = "/v1/health/service/" + service + "?passing";
-        return agent.client().get(path, PATIENCE).text().strip();
+        return agent.client().get(path, TIMEOUT).text().strip();
     }
 
     /**
@@ -138,7 +139,7 @@ final class SnapshotIT {
      * planted symlinks to capture the snapshot.
      */
     @Test
-    void otherUsersReadNoSecret() throws Exception {
+    void otherUsersCannotReadSecrets() throws Exception {
         Path data = Files.createDirectories(dir.resolve("data"));
         for (Path open : List.of(data, Files.createDirectories(data.resolve("db")))) {
             Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxr-xr-x"));
@@ -159,17 +160,17 @@ final class SnapshotIT {
                         .isEqualTo("rw-------");
             }
             assertThat(trap).isEmptyFile();
-            assertThat(openTo(data))
+            assertThat(worldReadableFiles(data))
                     .as("files readable by other users")
                     .allSatisfy(each ->
                             assertThat(Files.readString(each, ISO_8859_1))
                                     .doesNotContain("hunter2"));
-            assertThat(openTo(data.resolve("db"))).isEmpty();
+            assertThat(worldReadableFiles(data.resolve("db"))).isEmpty();
         }
     }
 
     /** Returns the files below a directory that any user can reach and read. */
-    private static List<Path> openTo(Path directory) throws IOException {
+    private static List<Path> worldReadableFiles(Path directory) throws IOException {
         if (!Files.getPosixFilePermissions(directory).contains(OTHERS_EXECUTE)) {
             return List.of();
         }
@@ -177,7 +178,7 @@ final class SnapshotIT {
         try (var entries = Files.newDirectoryStream(directory)) {
             for (Path entry : entries) {
                 if (Files.isDirectory(entry)) {
-                    open.addAll(openTo(entry));
+                    open.addAll(worldReadableFiles(entry));
                 } else if (Files.getPosixFilePermissions(entry).contains(OTHERS_READ)) {
                     open.add(entry);
                 }
@@ -186,10 +187,10 @@ final class SnapshotIT {
         return open;
     }
 
-    private static CompletableFuture<Response> held(AgentProcess agent, String path) {
+    private static CompletableFuture<Response> getAsync(AgentProcess agent, String path) {
         return CompletableFuture.supplyAsync(() -> {
             try {
-                return agent.client().get(path, PATIENCE);
+                return agent.client().get(path, TIMEOUT);
             } catch (IOException e) {
                 throw new java.io.UncheckedIOException(e);
             } catch (InterruptedException e) {
@@ -199,24 +200,24 @@ final class SnapshotIT {
     }
 
     @Test
-    void anotherClusterGetsTheStateWithHigherIndexes() throws Exception {
+    void restoresIntoDifferentClusterWithHigherIndexes() throws Exception {
         try (AgentProcess old = AgentProcess.agent().start();
                 AgentProcess fresh = AgentProcess.agent().with("node_name", "n2").start()) {
             fill(old, 1);
-            long index = old.client().get("/v1/kv/which", PATIENCE).index().orElseThrow();
+            long index = old.client().get("/v1/kv/which", TIMEOUT).index().orElseThrow();
             Path file = Files.write(dir.resolve("old.snap"), save(old));
             assertThat(fresh.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
-            assertThat(filling(fresh)).isEqualTo(1);
-            assertThat(fresh.client().get("/v1/kv/which", PATIENCE).index().orElseThrow())
+            assertThat(verifiedSeed(fresh)).isEqualTo(1);
+            assertThat(fresh.client().get("/v1/kv/which", TIMEOUT).index().orElseThrow())
                     .isGreaterThan(index);
             fresh.kill();
             fresh.restart();
-            assertThat(filling(fresh)).isEqualTo(1);
+            assertThat(verifiedSeed(fresh)).isEqualTo(1);
         }
     }
 
     @Test
-    void aKillInTheMiddleLeavesTheOldStateOrTheSavedOne() throws Exception {
+    void restoreIsAtomicWhenServerIsKilled() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         int restored = 0;
@@ -226,25 +227,25 @@ final class SnapshotIT {
             for (int round = 2; round < 4; round++) {
                 fill(agent, round);
                 Thread restore =
-                        Thread.ofVirtual().start(() -> restoreAndDie(agent.client(), file));
+                        Thread.ofVirtual().start(() -> restoreUntilKilled(agent.client(), file));
                 restore.join(Duration.ofMillis(random.nextInt(250)));
                 agent.kill();
                 restore.join();
                 agent.restart();
-                long filling = filling(agent);
-                assertThat(filling).as("seed %d", seed).isIn(1L, (long) round);
-                restored += filling == 1 ? 1 : 0;
+                long storedSeed = verifiedSeed(agent);
+                assertThat(storedSeed).as("seed %d", seed).isIn(1L, (long) round);
+                restored += storedSeed == 1 ? 1 : 0;
             }
             // Leftovers of the interrupted restores must not prevent another restore.
             assertThat(agent.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
             assertThat(agent.dataDir()).isDirectoryNotContaining("glob:**restore-*.snap");
-            assertThat(filling(agent)).isEqualTo(1);
+            assertThat(verifiedSeed(agent)).isEqualTo(1);
         }
         System.out.printf(
                 "kill -9 during restore: 2 kills, %d restored, seed %d%n", restored, seed);
     }
 
-    private static void restoreAndDie(RegistryClient client, Path file) {
+    private static void restoreUntilKilled(RegistryClient client, Path file) {
         try {
             client.upload("/v1/snapshot", file);
         } catch (IOException e) {

@@ -18,7 +18,7 @@ public final class Soak {
      * argument, the round number.
      */
     public static IntPredicate rounds() {
-        long began = System.nanoTime();
-        return _ -> System.nanoTime() - began < LENGTH.toNanos();
+        long startNanos = System.nanoTime();
+        return _ -> System.nanoTime() - startNanos < LENGTH.toNanos();
     }
 }

@@ -22,31 +22,31 @@ import java.util.concurrent.atomic.AtomicInteger;
  * request uses a new connection. Requests time out after five seconds and are not retried.
  */
 final class SteadyLoad implements AutoCloseable {
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
 
     private final HttpClient http =
             HttpClient.newBuilder()
                     .version(HttpClient.Version.HTTP_1_1)
-                    .connectTimeout(PATIENCE)
+                    .connectTimeout(REQUEST_TIMEOUT)
                     .build();
-    private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor();
-    private final RawHttp alone;
+    private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
+    private final RawHttp unpooledClient;
     private final URI target;
     private final ScheduledFuture<?> ticks;
     private final AtomicInteger sent = new AtomicInteger();
-    private final AtomicInteger answered = new AtomicInteger();
+    private final AtomicInteger succeeded = new AtomicInteger();
     private final ConcurrentNavigableMap<Integer, String> failures = new ConcurrentSkipListMap<>();
-    private final Queue<Seen> seen = new ConcurrentLinkedQueue<>();
+    private final Queue<Success> successes = new ConcurrentLinkedQueue<>();
 
     /** The arrival time and body of a successful response. */
-    record Seen(long nanoTime, String text) {}
+    record Success(long nanoTime, String text) {}
 
     SteadyLoad(int port, int perSecond) {
         target = URI.create("http://127.0.0.1:" + port + "/");
-        alone = new RawHttp(port, (int) PATIENCE.toMillis());
+        unpooledClient = new RawHttp(port, (int) REQUEST_TIMEOUT.toMillis());
         long period = TimeUnit.SECONDS.toNanos(1) / perSecond;
         ticks =
-                clock.scheduleAtFixedRate(
+                scheduler.scheduleAtFixedRate(
                         () -> Thread.startVirtualThread(this::send),
                         0,
                         period,
@@ -66,13 +66,13 @@ final class SteadyLoad implements AutoCloseable {
      * Returns the failures, excluding those of the first {@code skipped} requests, such as the
      * requests in flight when a backend was killed.
      */
-    Collection<String> failuresAfter(int first) {
-        return failures.tailMap(first, false).values();
+    Collection<String> failuresAfter(int skipped) {
+        return failures.tailMap(skipped, false).values();
     }
 
     /** Returns whether a successful response with this body arrived after {@code nanoTime}. */
     boolean hasSeen(String text, long nanoTime) {
-        return seen.stream()
+        return successes.stream()
                 .anyMatch(each -> each.text().equals(text) && each.nanoTime() - nanoTime > 0);
     }
 
@@ -80,8 +80,8 @@ final class SteadyLoad implements AutoCloseable {
     void stop() {
         ticks.cancel(false);
         org.awaitility.Awaitility.await()
-                .atMost(PATIENCE.multipliedBy(2))
-                .until(() -> answered.get() + failures.size() >= sent.get());
+                .atMost(REQUEST_TIMEOUT.multipliedBy(2))
+                .until(() -> succeeded.get() + failures.size() >= sent.get());
     }
 
     private void send() {
@@ -90,24 +90,24 @@ final class SteadyLoad implements AutoCloseable {
             int status;
             String text;
             if (number % 2 == 0) {
-                var answer =
-                        alone.send(
+                var response =
+                        unpooledClient.send(
                                 "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
                                         .getBytes(java.nio.charset.StandardCharsets.UTF_8),
                                 false);
-                status = answer.status();
-                text = answer.body();
+                status = response.status();
+                text = response.body();
             } else {
-                var answer =
+                var response =
                         http.send(
-                                HttpRequest.newBuilder(target).timeout(PATIENCE).build(),
+                                HttpRequest.newBuilder(target).timeout(REQUEST_TIMEOUT).build(),
                                 BodyHandlers.ofString());
-                status = answer.statusCode();
-                text = answer.body();
+                status = response.statusCode();
+                text = response.body();
             }
             if (status == 200) {
-                seen.add(new Seen(System.nanoTime(), text));
-                answered.incrementAndGet();
+                successes.add(new Success(System.nanoTime(), text));
+                succeeded.incrementAndGet();
             } else {
                 failures.put(number, "request " + number + ": status " + status + " " + text);
             }
@@ -121,7 +121,7 @@ final class SteadyLoad implements AutoCloseable {
     @Override
     public void close() {
         ticks.cancel(false);
-        clock.shutdownNow();
+        scheduler.shutdownNow();
         http.shutdownNow();
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the notifications that an agent sends to systemd, and that its log contains no secrets. */
 final class SystemdIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * A script that prints each notification as one line. The JDK does not support Unix datagram
@@ -29,25 +29,25 @@ final class SystemdIT {
                 print(s.recv(4096).decode().replace("\\n", " "), flush=True)
             """;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void systemdHearsOfEachStepAndTheLogHoldsNoSecret() throws Exception {
-        Path socket = folder.resolve("notify");
-        Path heard = folder.resolve("heard");
+    void notifiesSystemdAndLogsNoSecrets() throws Exception {
+        Path socket = directory.resolve("notify");
+        Path notifications = directory.resolve("heard");
         Process systemd =
                 new ProcessBuilder("python3", "-c", LISTENER, socket.toString())
                         .redirectErrorStream(true)
-                        .redirectOutput(heard.toFile())
+                        .redirectOutput(notifications.toFile())
                         .start();
         CleanupReaper.killOnExit(systemd);
-        Path consulD = Files.createDirectory(folder.resolve("consul.d"));
+        Path consulD = Files.createDirectory(directory.resolve("consul.d"));
         Path definitions = consulD.resolve("web.json");
         Files.writeString(definitions, definitions(":1"));
         try (AgentProcess agent =
                 AgentProcess.agent()
                         .with("log_level", "trace")
-                        .with("log_file", folder + "/logs/")
+                        .with("log_file", directory + "/logs/")
                         .with("encrypt", "U0VDUkVULVNFQ1JFVC1TRUNSRVQtU0VDUkVULVNFQ1I=")
                         .with("retry_join", List.of("provider=none secret_access_key=SECRET"))
                         .with("acl", Map.of("tokens", Map.of("agent", "SECRET")))
@@ -58,11 +58,11 @@ final class SystemdIT {
                         .environment("NOTIFY_SOCKET", socket.toString())
                         .environment("WATCHDOG_USEC", "3000000")
                         .prepare()) {
-            await().atMost(PATIENCE).until(() -> Files.exists(socket));
+            await().atMost(TIMEOUT).until(() -> Files.exists(socket));
             agent.restart();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(heard)
+                            assertThat(notifications)
                                     .content()
                                     .contains("READY=1\n")
                                     .contains(
@@ -70,36 +70,37 @@ final class SystemdIT {
                                             "WATCHDOG=1\n"));
 
             agent.signal("HUP");
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(heard)
+                            assertThat(notifications)
                                     .content()
                                     .containsPattern(
                                             "RELOADING=1 MONOTONIC_USEC=\\d+\n(.*\n)*READY=1\n"));
-            for (String wrong : List.of("1234567890", "SECRETSECRETSECRET")) {
-                Files.writeString(definitions, definitions("").replace("\"SECRET\"", wrong));
+            for (String invalidValue : List.of("1234567890", "SECRETSECRETSECRET")) {
+                Files.writeString(definitions, definitions("").replace("\"SECRET\"", invalidValue));
                 agent.signal("HUP");
             }
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(agent.log().split("reload failed", -1))
                                     .hasSizeGreaterThanOrEqualTo(2));
 
             agent.signal("TERM");
-            assertThat(agent.awaitExit(PATIENCE)).as("exit code after SIGTERM").isZero();
-            await().atMost(PATIENCE)
-                    .untilAsserted(() -> assertThat(heard).content().contains("STOPPING=1\n"));
-            assertThat(folder.resolve("logs/consul.log"))
+            assertThat(agent.awaitExit(TIMEOUT)).as("exit code after SIGTERM").isZero();
+            await().atMost(TIMEOUT)
+                    .untilAsserted(
+                            () -> assertThat(notifications).content().contains("STOPPING=1\n"));
+            assertThat(directory.resolve("logs/consul.log"))
                     .content()
                     .contains("agent started")
-                    .satisfies(SystemdIT::holdsNoSecret);
-            assertThat(agent.log()).satisfies(SystemdIT::holdsNoSecret);
+                    .satisfies(SystemdIT::assertContainsNoSecret);
+            assertThat(agent.log()).satisfies(SystemdIT::assertContainsNoSecret);
         } finally {
             systemd.destroyForcibly();
         }
     }
 
-    private static void holdsNoSecret(String log) {
+    private static void assertContainsNoSecret(String log) {
         assertThat(log.lines().filter(line -> line.matches(".*(SECRET|U0VDUkVU|1234567890).*")))
                 .isEmpty();
     }

@@ -41,8 +41,8 @@ import registry.common.util.ByteArrays;
  */
 @Tag("soak")
 final class UnauthenticatedLoadIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
-    private static final int DRIP_MILLIS = 1_000;
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final int DRIP_INTERVAL_MILLIS = 1_000;
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -50,9 +50,9 @@ final class UnauthenticatedLoadIT {
      * The minimum interval between new connections. The attackers share the CPUs with the agents,
      * so together they are limited to 500 connections and 20 MB of initial data per second.
      */
-    private static final long OPEN_NANOS = 2_000_000;
+    private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 
-    private static final long BYTE_NANOS = 50;
+    private static final long NANOS_PER_BYTE = 50;
     private static final int MIB = 1 << 20;
 
     /**
@@ -66,10 +66,10 @@ final class UnauthenticatedLoadIT {
     private static final int SERVER = 3;
 
     /** A DNS query for the A record of {@code slow.example}. */
-    private static final byte[] OUTSIDE =
+    private static final byte[] RECURSIVE_QUERY =
             "\0\1\1\0\0\1\0\0\0\0\0\0\4slow\7example\0\0\1\0\1".getBytes(ISO_8859_1);
 
-    private static final int LABEL = 13;
+    private static final int LABEL_OFFSET = 13;
 
     /**
      * An attack from one address. Each connection sends a prefix and then one byte per second, and
@@ -77,42 +77,44 @@ final class UnauthenticatedLoadIT {
      *
      * @param prefix returns the first bytes to send, given the connection's number
      */
-    private record Kind(int port, int connections, IntFunction<byte[]> beginning) {
-        Kind(int port, int connections, byte[] beginning) {
-            this(port, connections, _ -> beginning);
+    private record Attack(int port, int connections, IntFunction<byte[]> prefix) {
+        Attack(int port, int connections, byte[] prefix) {
+            this(port, connections, _ -> prefix);
         }
     }
 
-    private static final List<Kind> KINDS =
+    private static final List<Attack> ATTACKS =
             List.of(
-                    new Kind(HTTP, 300, new byte[0]),
-                    new Kind(HTTP, 100, http("GET /v1/kv/a", "X-A: ")),
-                    new Kind(HTTP, 30, then(http("PUT /v1/kv/a", body(400_000)), 390_000)),
-                    new Kind(
+                    new Attack(HTTP, 300, new byte[0]),
+                    new Attack(HTTP, 100, http("GET /v1/kv/a", "X-A: ")),
+                    new Attack(HTTP, 30, padded(http("PUT /v1/kv/a", body(400_000)), 390_000)),
+                    new Attack(
                             HTTP,
                             30,
-                            then(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
-                    new Kind(HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
-                    new Kind(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
-                    new Kind(DNS, 200, then(new byte[] {-1, -1}, 60_000)),
-                    new Kind(DNS, 4, chainOfNames()),
-                    new Kind(GOSSIP, 300, number -> greeting(number, MIB)),
-                    new Kind(GOSSIP, 40, number -> then(greeting(1000 + number, MIB), 1_000_000)),
-                    new Kind(GOSSIP, 100, "bela".getBytes(ISO_8859_1)),
-                    new Kind(SERVER, 100, "RGST".getBytes(ISO_8859_1)),
-                    new Kind(SERVER, 100, frame(30 * MIB)),
-                    new Kind(SERVER, 60, then(frame(4 * MIB - 100), 4 * MIB - 1_000)),
-                    new Kind(SERVER, 1, then(frame(30 * MIB), 30 * MIB - 1)));
+                            padded(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
+                    new Attack(
+                            HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
+                    new Attack(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
+                    new Attack(DNS, 200, padded(new byte[] {-1, -1}, 60_000)),
+                    new Attack(DNS, 4, chainOfNames()),
+                    new Attack(GOSSIP, 300, number -> greeting(number, MIB)),
+                    new Attack(
+                            GOSSIP, 40, number -> padded(greeting(1000 + number, MIB), 1_000_000)),
+                    new Attack(GOSSIP, 100, "bela".getBytes(ISO_8859_1)),
+                    new Attack(SERVER, 100, "RGST".getBytes(ISO_8859_1)),
+                    new Attack(SERVER, 100, frame(30 * MIB)),
+                    new Attack(SERVER, 60, padded(frame(4 * MIB - 100), 4 * MIB - 1_000)),
+                    new Attack(SERVER, 1, padded(frame(30 * MIB), 30 * MIB - 1)));
 
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
 
     /** The response latencies in milliseconds, by agent address. */
-    private final Map<String, Queue<Long>> times = new ConcurrentSkipListMap<>();
+    private final Map<String, Queue<Long>> latencies = new ConcurrentSkipListMap<>();
 
     /** The earliest {@link System#nanoTime} at which the next connection may be opened. */
-    private final AtomicLong turn = new AtomicLong(System.nanoTime());
+    private final AtomicLong nextConnectNanos = new AtomicLong(System.nanoTime());
 
-    private volatile boolean over;
+    private volatile boolean stopped;
 
     private static String body(int length) {
         return "Content-Length: " + length + "\r\n\r\n";
@@ -126,8 +128,8 @@ final class UnauthenticatedLoadIT {
         return (target + " HTTP/1.1\r\nHost: localhost\r\n" + headers).getBytes(ISO_8859_1);
     }
 
-    private static byte[] then(byte[] beginning, int more) {
-        return Arrays.copyOf(beginning, beginning.length + more);
+    private static byte[] padded(byte[] prefix, int paddingBytes) {
+        return Arrays.copyOf(prefix, prefix.length + paddingBytes);
     }
 
     /**
@@ -175,41 +177,43 @@ final class UnauthenticatedLoadIT {
     }
 
     @Test
-    void othersAreAnsweredSoonAndNoMemoryIsLost() throws Exception {
+    void keepsLatencyAndMemoryBoundedUnderAttack() throws Exception {
         int[] ports = Ports.free(5);
         int[] clientPorts = Ports.free(5);
-        int[] calmPorts = Ports.free(5);
-        try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress());
-                AgentProcess calm = agent(calmPorts, silent).start();
-                AgentProcess server = agent(ports, silent).start();
+        int[] baselinePorts = Ports.free(5);
+        try (var silentRecursor = new DatagramSocket(0, InetAddress.getLoopbackAddress());
+                AgentProcess baseline = agent(baselinePorts, silentRecursor).start();
+                AgentProcess server = agent(ports, silentRecursor).start();
                 AgentProcess client =
-                        agent(clientPorts, silent)
+                        agent(clientPorts, silentRecursor)
                                 .with("node_name", "c1")
                                 .with("server", false)
                                 .without("bootstrap_expect")
                                 .with("retry_join", List.of("127.0.0.1:" + ports[GOSSIP]))
                                 .start()) {
-            var agents = Map.of(server, ports, client, clientPorts, calm, calmPorts);
+            var agents = Map.of(server, ports, client, clientPorts, baseline, baselinePorts);
             // Warm up first, so that compiled code and permanent buffers do not count as a leak.
-            disturb(agents, calm, Soak.LENGTH.dividedBy(10));
-            times.clear();
+            runAttacks(agents, baseline, Soak.LENGTH.dividedBy(10));
+            latencies.clear();
             long serverBefore = FuzzIT.residentAfterCollection(server);
             long clientBefore = FuzzIT.residentAfterCollection(client);
-            disturb(agents, calm, Soak.LENGTH);
-            for (AgentProcess agent : List.of(calm, server, client)) {
+            runAttacks(agents, baseline, Soak.LENGTH);
+            for (AgentProcess agent : List.of(baseline, server, client)) {
                 System.out.printf(
                         "unauthenticated load: %s: %d responses, latency in ms: p50 %d, p99 %d, max %d%n",
                         agent.http(),
-                        times.get(agent.http()).size(),
-                        within(agent, 50),
-                        within(agent, 99),
-                        within(agent, 100));
+                        latencies.get(agent.http()).size(),
+                        latencyPercentile(agent, 50),
+                        latencyPercentile(agent, 99),
+                        latencyPercentile(agent, 100));
             }
             for (AgentProcess agent : List.of(server, client)) {
-                assertThat(within(agent, 99) - within(calm, 99)).isLessThan(1_000);
-                assertThat(within(agent, 100) - within(calm, 100)).isLessThan(3_000);
+                assertThat(latencyPercentile(agent, 99) - latencyPercentile(baseline, 99))
+                        .isLessThan(1_000);
+                assertThat(latencyPercentile(agent, 100) - latencyPercentile(baseline, 100))
+                        .isLessThan(3_000);
             }
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() -> {
                         assertThat(FuzzIT.residentAfterCollection(server) - serverBefore)
                                 .isLessThan(32 * MIB);
@@ -219,11 +223,11 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    private static AgentProcess.Builder agent(int[] ports, DatagramSocket silent) {
+    private static AgentProcess.Builder agent(int[] ports, DatagramSocket silentRecursor) {
         return AgentProcess.agent()
                 .ports(ports)
                 .denyByDefault("initial_management", "root")
-                .with("recursors", List.of("127.0.0.1:" + silent.getLocalPort()));
+                .with("recursors", List.of("127.0.0.1:" + silentRecursor.getLocalPort()));
     }
 
     /**
@@ -231,38 +235,38 @@ final class UnauthenticatedLoadIT {
      *
      * @param baseline the agent that receives only legitimate requests
      */
-    private void disturb(Map<AgentProcess, int[]> agents, AgentProcess calm, Duration time)
+    private void runAttacks(Map<AgentProcess, int[]> agents, AgentProcess baseline, Duration time)
             throws Exception {
-        over = false;
+        stopped = false;
         long end = System.nanoTime() + time.toNanos();
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            List<Future<?>> honest = new ArrayList<>();
+            List<Future<?>> legitimateClients = new ArrayList<>();
             agents.forEach((agent, ports) -> {
-                for (Kind kind : agent == calm ? List.<Kind>of() : KINDS) {
-                    for (int n = 0; n < kind.connections; n++) {
-                        byte[] beginning = kind.beginning.apply(n);
-                        var to = new InetSocketAddress("127.0.0.1", ports[kind.port]);
-                        String from = "127.0.1." + (1 + KINDS.indexOf(kind));
-                        threads.execute(() -> stay(from, to, beginning));
+                for (Attack attack : agent == baseline ? List.<Attack>of() : ATTACKS) {
+                    for (int n = 0; n < attack.connections; n++) {
+                        byte[] prefix = attack.prefix.apply(n);
+                        var to = new InetSocketAddress("127.0.0.1", ports[attack.port]);
+                        String from = "127.0.1." + (1 + ATTACKS.indexOf(attack));
+                        threads.execute(() -> holdConnection(from, to, prefix));
                     }
                 }
-                if (agent != calm) {
-                    threads.execute(() -> askForOthers(ports[DNS]));
+                if (agent != baseline) {
+                    threads.execute(() -> floodRecursiveQueries(ports[DNS]));
                 }
-                honest.add(
+                legitimateClients.add(
                         threads.submit(() -> {
                             while (System.nanoTime() - end < 0) {
-                                askAll(agent, ports[DNS]);
+                                sendLegitimateRequests(agent, ports[DNS]);
                             }
                             return null;
                         }));
             });
             try {
-                for (Future<?> one : honest) {
+                for (Future<?> one : legitimateClients) {
                     one.get();
                 }
             } finally {
-                over = true;
+                stopped = true;
                 threads.shutdown();
                 do { // Repeat, because some threads may be just about to connect.
                     for (Socket socket : open) {
@@ -276,17 +280,17 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    private void stay(String from, InetSocketAddress to, byte[] beginning) {
-        while (!over) {
+    private void holdConnection(String from, InetSocketAddress to, byte[] prefix) {
+        while (!stopped) {
             var socket = new Socket();
             open.add(socket);
-            awaitTurn(beginning.length);
+            awaitTurn(prefix.length);
             try (socket) {
                 socket.bind(new InetSocketAddress(from, 0));
-                socket.connect(to, (int) PATIENCE.toMillis());
-                socket.setSoTimeout(DRIP_MILLIS);
-                socket.getOutputStream().write(beginning);
-                while (!over && isOpen(socket)) {
+                socket.connect(to, (int) TIMEOUT.toMillis());
+                socket.setSoTimeout(DRIP_INTERVAL_MILLIS);
+                socket.getOutputStream().write(prefix);
+                while (!stopped && isOpen(socket)) {
                     socket.getOutputStream().write('x');
                 }
             } catch (IOException e) {
@@ -299,11 +303,13 @@ final class UnauthenticatedLoadIT {
     }
 
     private void awaitTurn(int bytes) {
-        long mine =
-                turn.getAndUpdate(next ->
-                        Math.max(next, System.nanoTime()) + OPEN_NANOS + bytes * BYTE_NANOS);
-        while (!over && mine - System.nanoTime() > 0) {
-            LockSupport.parkNanos(Math.min(PAUSE_NANOS, mine - System.nanoTime()));
+        long slotNanos =
+                nextConnectNanos.getAndUpdate(next ->
+                        Math.max(next, System.nanoTime())
+                                + CONNECT_INTERVAL_NANOS
+                                + bytes * NANOS_PER_BYTE);
+        while (!stopped && slotNanos - System.nanoTime() > 0) {
+            LockSupport.parkNanos(Math.min(PAUSE_NANOS, slotNanos - System.nanoTime()));
         }
     }
 
@@ -320,14 +326,14 @@ final class UnauthenticatedLoadIT {
      * Floods the agent with recursive DNS queries, half of them identical. The recursor never
      * responds.
      */
-    private void askForOthers(int port) {
+    private void floodRecursiveQueries(int port) {
         try (var socket = new DatagramSocket()) {
-            byte[] question = OUTSIDE.clone();
-            for (int n = 0; !over; n++) {
+            byte[] question = RECURSIVE_QUERY.clone();
+            for (int n = 0; !stopped; n++) {
                 if (n % 2 == 0) {
-                    ByteBuffer.wrap(question).putInt(LABEL, n);
+                    ByteBuffer.wrap(question).putInt(LABEL_OFFSET, n);
                 } else {
-                    System.arraycopy(OUTSIDE, 0, question, 0, question.length);
+                    System.arraycopy(RECURSIVE_QUERY, 0, question, 0, question.length);
                 }
                 socket.send(
                         new DatagramPacket(
@@ -343,11 +349,11 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    private void askAll(AgentProcess agent, int dns) throws Exception {
+    private void sendLegitimateRequests(AgentProcess agent, int dns) throws Exception {
         byte[] value = new byte[100_000];
         String name = agent.http();
-        time(name, () -> agent.client().put("/v1/kv/good", value, PATIENCE).text());
-        time(name, () -> agent.client().get("/v1/kv/good?raw", PATIENCE).status());
+        time(name, () -> agent.client().put("/v1/kv/good", value, TIMEOUT).text());
+        time(name, () -> agent.client().get("/v1/kv/good?raw", TIMEOUT).status());
         String service = "{\"Name\": \"good\"}";
         time(
                 name,
@@ -356,22 +362,22 @@ final class UnauthenticatedLoadIT {
                                 .put(
                                         "/v1/agent/service/register",
                                         service.getBytes(ISO_8859_1),
-                                        PATIENCE)
+                                        TIMEOUT)
                                 .status());
         time(name, () -> Dns.addresses(dns, "good.service.consul"));
         LockSupport.parkNanos(PAUSE_NANOS);
     }
 
-    private void time(String agent, Callable<Object> question) throws Exception {
+    private void time(String agent, Callable<Object> request) throws Exception {
         long begin = System.nanoTime();
-        assertThat(question.call()).as(agent).isIn("true", 200, List.of());
+        assertThat(request.call()).as(agent).isIn("true", 200, List.of());
         long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin);
-        times.computeIfAbsent(agent, _ -> new ConcurrentLinkedQueue<>()).add(millis);
+        latencies.computeIfAbsent(agent, _ -> new ConcurrentLinkedQueue<>()).add(millis);
     }
 
     /** Returns a percentile of the agent's response latency in milliseconds. */
-    private long within(AgentProcess agent, int percent) {
-        List<Long> sorted = times.get(agent.http()).stream().sorted().toList();
+    private long latencyPercentile(AgentProcess agent, int percent) {
+        List<Long> sorted = latencies.get(agent.http()).stream().sorted().toList();
         return sorted.get((sorted.size() - 1) * percent / 100);
     }
 }

@@ -26,13 +26,13 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @ExtendWith(SharedAgentExtension.class)
 final class WatchIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     WatchIT(AgentProcess agent) {
         this.agent = agent;
@@ -43,7 +43,7 @@ final class WatchIT {
         for (Process process : running) {
             process.destroyForcibly().waitFor();
         }
-        agent.client().send("DELETE", "/v1/kv/watched?recurse", new byte[0], PATIENCE);
+        agent.client().send("DELETE", "/v1/kv/watched?recurse", new byte[0], TIMEOUT);
     }
 
     @ParameterizedTest
@@ -53,9 +53,9 @@ final class WatchIT {
         "-type=service -service=consul, ServerPort",
         "-type=checks -state=any, serfHealth"
     })
-    void withoutACommandItPrintsTheFirstResult(String arguments, String expected) throws Exception {
-        String[] words = ("watch -http-addr=" + agent.http() + " " + arguments).split(" ");
-        Launcher.Result result = agent.cli(words);
+    void printsFirstResultWithoutHandler(String arguments, String expected) throws Exception {
+        String[] args = ("watch -http-addr=" + agent.http() + " " + arguments).split(" ");
+        Launcher.Result result = agent.cli(args);
         assertThat(result.exit()).as(result.all()).isZero();
         assertThat(JSON.readTree(result.out()).isEmpty()).isFalse();
         if (!expected.equals("ServerPort")) {
@@ -65,17 +65,17 @@ final class WatchIT {
     }
 
     @Test
-    void aCommandGetsEachChangeAndItsIndex() throws Exception {
-        Path seen = folder.resolve("seen");
+    void passesEachChangeAndIndexToHandler() throws Exception {
+        Path seen = directory.resolve("seen");
         Path handler = script("echo \"$CONSUL_INDEX $(cat)\" >>" + seen);
         Process watch = watch("-type=key", "-key=watched/key", handler.toString());
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
         assertThat(lines(seen).getFirst()).endsWith(" null");
 
         put("one");
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
         put("two");
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(lines(seen)).hasSize(3));
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(3));
         String last = lines(seen).getLast();
         JsonNode pair = JSON.readTree(last.substring(last.indexOf(' ')));
         assertThat(pair.get("Value").asText()).isEqualTo("dHdv");
@@ -84,25 +84,25 @@ final class WatchIT {
     }
 
     @Test
-    void endsWhenItsCommandFails() throws Exception {
+    void exitsWhenHandlerFails() throws Exception {
         Process watch = watch("-type=keyprefix", "-prefix=watched/", script("exit 9").toString());
-        assertThat(watch.waitFor(PATIENCE.toSeconds(), SECONDS)).isTrue();
+        assertThat(watch.waitFor(TIMEOUT.toSeconds(), SECONDS)).isTrue();
         assertThat(watch.exitValue()).isEqualTo(1);
         assertThat(log()).contains("Error executing handler: exit status 9");
     }
 
     @Test
-    void goesOnThoughItsCommandFailsWhenToldTo() throws Exception {
-        Path seen = folder.resolve("seen");
+    void continuesAfterHandlerFailureWithKeepRunning() throws Exception {
+        Path seen = directory.resolve("seen");
         Process watch =
                 watch(
                         "-keep-running",
                         "-type=keyprefix",
                         "-prefix=watched/",
                         script("echo x >>" + seen + "; exit 9").toString());
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
         put("one");
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
         assertThat(watch.isAlive()).isTrue();
     }
 
@@ -117,7 +117,7 @@ final class WatchIT {
         var builder =
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
-                        .redirectOutput(folder.resolve("log").toFile());
+                        .redirectOutput(directory.resolve("log").toFile());
         Launcher.removeConsulVariables(builder);
         Process process = builder.start();
         running.add(process);
@@ -125,19 +125,19 @@ final class WatchIT {
     }
 
     private String log() throws IOException {
-        return Files.readString(folder.resolve("log"));
+        return Files.readString(directory.resolve("log"));
     }
 
     private void put(String value) throws Exception {
         assertThat(
                         agent.client()
-                                .put("/v1/kv/watched/key", value.getBytes(UTF_8), PATIENCE)
+                                .put("/v1/kv/watched/key", value.getBytes(UTF_8), TIMEOUT)
                                 .status())
                 .isEqualTo(200);
     }
 
     private Path script(String body) throws IOException {
-        Path file = Files.writeString(folder.resolve("handler"), "#!/bin/sh\n" + body + "\n");
+        Path file = Files.writeString(directory.resolve("handler"), "#!/bin/sh\n" + body + "\n");
         assertThat(file.toFile().setExecutable(true)).isTrue();
         return file;
     }

@@ -107,14 +107,14 @@ final class ClusterComponents {
                         ? null
                         : closer.register(new WanDirectory(config, tls, storage.keyring));
         if (datacenters != null && !config.wan().primary().isEmpty()) {
-            server.follow(
+            server.startAclReplication(
                     new PrimaryDatacenter(
                             config.wan().primary(), datacenters, () -> replicationToken(storage)));
         }
         var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
         transport.serve(rpc.service());
-        transport.serve(rpc.farService(config.node().datacenter(), membership::self));
+        transport.serve(rpc.wanService(config.node().datacenter(), membership::self));
         transport.listen(
                 new InetSocketAddress(
                         InetAddress.ofLiteral(config.addresses().bind()), config.ports().server()));

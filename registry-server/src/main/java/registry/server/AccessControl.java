@@ -69,8 +69,9 @@ final class AccessControl implements AclFilter {
         } catch (ApiException e) {
             // A new token may not have been replicated here yet. Only a leader that has created
             // the built-in tokens can say that a token does not exist.
-            boolean complete = consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
-            throw complete ? e : ApiException.noLeader();
+            boolean isAuthoritative =
+                    consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
+            throw isAuthoritative ? e : ApiException.noLeader();
         }
     }
 
@@ -83,14 +84,14 @@ final class AccessControl implements AclFilter {
         if (request.route().has(RouteFlag.UNFILTERED)) {
             // Nothing is hidden, but the keys that a transaction examines are counted.
             var all = new FilteredTables(state, new HashMap<>(state.tables()), onRow);
-            all.only(KvTable.PAIRS, row -> true);
+            all.addFiltered(KvTable.PAIRS, row -> true);
             return all.toState(state.indexes());
         }
-        var shown = new FilteredTables(state, new HashMap<>(), onRow);
+        var filtered = new FilteredTables(state, new HashMap<>(), onRow);
         for (TableSpec<?> table : tables) {
-            shown.filter(table, caller, request);
+            filtered.filter(table, caller, request);
         }
-        return shown.toState(indexes(state, caller, request));
+        return filtered.toState(indexes(state, caller, request));
     }
 
     /**
@@ -121,31 +122,31 @@ final class AccessControl implements AclFilter {
     private PSortedMap<String, Long> indexes(
             State state, Authorizer caller, ServerRequest request) {
         String name = request.name();
-        boolean seen =
+        boolean isVisible =
                 !request.route().has(RouteFlag.OF_SERVICE)
                         || caller.allows(Permission.read(Resource.SERVICE, name))
                         || CatalogTable.instancesOf(state, name).stream()
                                 .map(instance -> instance.service().service())
                                 .anyMatch(each ->
                                         caller.allows(Permission.read(Resource.SERVICE, each)));
-        return seen ? state.indexes() : state.indexes().minus(IndexKeys.service(name));
+        return isVisible ? state.indexes() : state.indexes().minus(IndexKeys.service(name));
     }
 
     private record FilteredTables(State state, Map<TableDef<?>, Table<?>> tables, Runnable onRow) {
         <R> void filter(TableSpec<R> spec, Authorizer caller, ServerRequest request) {
             TableSpec.RowFilter<R> filter = spec.aclFilter();
             if (filter != null) {
-                only(spec.table(), filter.visibleTo(caller, state, request));
+                addFiltered(spec.table(), filter.visibleTo(caller, state, request));
             }
         }
 
-        <R> void only(TableDef<R> def, Predicate<R> seen) {
+        <R> void addFiltered(TableDef<R> def, Predicate<R> isVisible) {
             tables.put(
                     def,
                     state.table(def)
-                            .only(row -> {
+                            .filtered(row -> {
                                 onRow.run();
-                                return seen.test(row);
+                                return isVisible.test(row);
                             }));
         }
 

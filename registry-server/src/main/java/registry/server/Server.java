@@ -102,13 +102,13 @@ public final class Server implements ServerClient, AutoCloseable {
             LongSupplier nanoTime,
             Consumer<String> halt) {
         store = new StateStore(new StateWatches(BlockingQueries::wake));
-        var answers = BlockingQueries.cache();
+        var responseCache = BlockingQueries.newCache();
         HeapMonitor heap = HeapMonitor.ofProcess();
-        var fsm = new Fsm(store, nanoTime, signals::release, answers::clear, halt, heap);
+        var fsm = new Fsm(store, nanoTime, signals::release, responseCache::clear, halt, heap);
         this.consensus = consensus.apply(fsm);
         var log = new LogProposer(this.consensus, fsm, System::currentTimeMillis);
         Proposer proposer =
-                waking(
+                wakingLeaderTasks(
                         new MemoryAdmissionControl(
                                 log.gatedByFeatureLevel(store),
                                 store,
@@ -136,7 +136,8 @@ public final class Server implements ServerClient, AutoCloseable {
             endpoint.register(handlers, context);
         }
         access = new AccessControl(tokens, handlers, this.consensus);
-        blockingReads = new BlockingQueries(store, this.consensus, handlers::plan, answers, access);
+        blockingReads =
+                new BlockingQueries(store, this.consensus, handlers::plan, responseCache, access);
         leader =
                 new LeaderLoop(
                         fsm::leadingTerm,
@@ -154,7 +155,7 @@ public final class Server implements ServerClient, AutoCloseable {
      * Wraps a proposer so that it wakes the leader tasks after a command that can make the catalog
      * disagree with gossip.
      */
-    private Proposer waking(Proposer log) {
+    private Proposer wakingLeaderTasks(Proposer log) {
         return new Proposer() {
             @Override
             public <R> R propose(Op<R> op) {
@@ -176,7 +177,7 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /** Starts ACL replication from the primary datacenter. Call this before the first request. */
-    public void follow(PrimaryDatacenter primary) {
+    public void startAclReplication(PrimaryDatacenter primary) {
         AclFeature.startReplication(context, primary);
     }
 
@@ -213,11 +214,11 @@ public final class Server implements ServerClient, AutoCloseable {
     private ApiResponse write(ServerRequest request) throws InterruptedException {
         State state = store.current();
         boolean mayUseLog = false;
-        ApiResponse answer;
+        ApiResponse response;
         try {
             Authorizer caller = access.resolve(state, request.credential());
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
-            answer =
+            response =
                     TokenContext.as(request.token(), () -> handlers.handle(state, caller, request));
         } catch (ApiException e) {
             if (e.kind().isRejection()) {
@@ -225,10 +226,10 @@ public final class Server implements ServerClient, AutoCloseable {
             }
             throw e;
         }
-        if (answer.status() == CONFLICT) {
+        if (response.status() == CONFLICT) {
             retryFence.confirm(ApiException.rejected("the transaction was rolled back"), mayUseLog);
         }
-        return answer;
+        return response;
     }
 
     @Override

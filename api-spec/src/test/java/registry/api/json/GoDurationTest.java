@@ -26,7 +26,7 @@ class GoDurationTest {
         "1h1m1s1ms1us1ns,3661001001001",
         "0.0000000001s,0"
     })
-    void textIsRead(String text, long nanos) {
+    void parsesValidDurations(String text, long nanos) {
         assertThat(GoDuration.parse(text)).isEqualTo(Duration.ofNanos(nanos));
     }
 
@@ -49,7 +49,7 @@ class GoDurationTest {
                 "9999999999h",
                 "1d"
             })
-    void malformedTextIsRefused(String text) {
+    void rejectsMalformedDurations(String text) {
         assertThatThrownBy(() -> GoDuration.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("\"" + text + "\"");
@@ -68,13 +68,13 @@ class GoDurationTest {
         "-90500000000,-1m30.5s",
         "600000000000,10m0s"
     })
-    void durationsAreWrittenAsInGo(long nanos, String text) {
+    void formatsDurationsLikeGo(long nanos, String text) {
         assertThat(GoDuration.format(Duration.ofNanos(nanos))).isEqualTo(text);
     }
 
     @Test
-    void theLargestIsWrittenAndReadBack() {
-        Duration most = Duration.ofNanos(Long.MAX_VALUE);
-        assertThat(GoDuration.parse(GoDuration.format(most))).isEqualTo(most);
+    void roundTripsMaximumDuration() {
+        Duration max = Duration.ofNanos(Long.MAX_VALUE);
+        assertThat(GoDuration.parse(GoDuration.format(max))).isEqualTo(max);
     }
 }

@@ -31,7 +31,7 @@ import registry.api.Weights;
 class JsonTest {
     record Box(@Nullable Object value) {}
 
-    record Texts(
+    record Sample(
             String text,
             @Nullable String maybe,
             List<String> list,
@@ -71,7 +71,7 @@ class JsonTest {
         "idle,Idle",
         "x,X"
     })
-    void componentsGetConsulsNames(String component, String name) {
+    void translatesComponentNamesToConsulFieldNames(String component, String name) {
         assertThat(new ConsulNamingStrategy().translate(component)).isEqualTo(name);
     }
 
@@ -90,7 +90,7 @@ class JsonTest {
     }
 
     @Test
-    void nodeServiceIsAsCaptured() {
+    void nodeServiceMatchesConsulCapture() {
         assertThat(text(SERVICE))
                 .isEqualTo(
                         """
@@ -103,7 +103,7 @@ class JsonTest {
     }
 
     @Test
-    void nodeIsAsCaptured() {
+    void nodeMatchesConsulCapture() {
         var meta = new TreeMap<>(Map.of("b", "2", "a", "1"));
         assertThat(text(new Node("", "n1", "10.0.0.1", "dc1", null, meta, null, 80, 81)))
                 .isEqualTo(
@@ -115,7 +115,7 @@ class JsonTest {
     }
 
     @Test
-    void catalogServiceIsAsCaptured() {
+    void catalogServiceMatchesConsulCapture() {
         var node = new Node("", "b1", "10.0.0.1", "dc1", null, null, null, 1, 1);
         assertThat(text(CatalogService.of(node, SERVICE)))
                 .isEqualTo(
@@ -131,21 +131,21 @@ class JsonTest {
     }
 
     @Test
-    void taggedAddressesOfAServiceAreOmittedWhenEmpty() {
-        var with =
+    void omitsEmptyServiceTaggedAddresses() {
+        var tagged =
                 Json.read(
                         """
                         {"ID":"a","Service":"a","TaggedAddresses":{"lan":{"Address":"1.2.3.4","Port":80}}}
                         """
                                 .getBytes(UTF_8),
                         NodeService.class);
-        assertThat(text(with))
+        assertThat(text(tagged))
                 .contains("\"TaggedAddresses\":{\"lan\":{\"Address\":\"1.2.3.4\",\"Port\":80}}");
         assertThat(text(SERVICE)).doesNotContain("TaggedAddresses").doesNotContain("Kind");
     }
 
     @Test
-    void healthCheckIsAsCaptured() {
+    void healthCheckMatchesConsulCapture() {
         var definition =
                 read(
                         """
@@ -154,18 +154,18 @@ class JsonTest {
                         """,
                         HealthCheckDefinition.class);
         var check =
-                HealthCheck.of(made -> {
-                    made.node = "foo";
-                    made.checkId = "service:redis1";
-                    made.name = "Redis";
-                    made.status = "passing";
-                    made.serviceId = "redis1";
-                    made.serviceName = "redis";
-                    made.serviceTags = List.of("v1");
-                    made.type = "tcp";
-                    made.definition = definition;
-                    made.createIndex = 63;
-                    made.modifyIndex = 63;
+                HealthCheck.of(builder -> {
+                    builder.node = "foo";
+                    builder.checkId = "service:redis1";
+                    builder.name = "Redis";
+                    builder.status = "passing";
+                    builder.serviceId = "redis1";
+                    builder.serviceName = "redis";
+                    builder.serviceTags = List.of("v1");
+                    builder.type = "tcp";
+                    builder.definition = definition;
+                    builder.createIndex = 63;
+                    builder.modifyIndex = 63;
                 });
         assertThat(text(check))
                 .isEqualTo(
@@ -186,7 +186,7 @@ class JsonTest {
     }
 
     @Test
-    void agentServiceIsAsCaptured() {
+    void agentServiceMatchesConsulCapture() {
         var service =
                 new AgentService(
                         "",
@@ -232,7 +232,7 @@ class JsonTest {
     }
 
     @Test
-    void whatEndsAScriptIsEscapedAsInGo() {
+    void escapesHtmlCharactersLikeGo() {
         assertThat(text(new Box("<a>&\u2028\u2029\b\f\n\t\u001f\"\\/é€")))
                 .isEqualTo(
                         "{\"Value\":\"\\u003ca\\u003e\\u0026\\u2028\\u2029\\u0008\\u000c\\n\\t\\u001f\\\"\\\\/é€\"}");
@@ -245,7 +245,7 @@ class JsonTest {
     }
 
     @Test
-    void prettyIsIndentedByFourBlanksWithANewlineAtTheEnd() {
+    void prettyPrintsWithFourSpacesAndTrailingNewline() {
         var value = new TreeMap<String, Object>();
         value.put("a", List.of());
         value.put("b", Map.of());
@@ -271,7 +271,7 @@ class JsonTest {
     }
 
     @Test
-    void aNameInAnotherCaseIsAnUnknownName() {
+    void matchesFieldNamesCaseSensitively() {
         assertThat(read("{\"node\":\"n\",\"Address\":\"a\"}", CatalogRegistration.class))
                 .satisfies(r -> {
                     assertThat(r.node()).isEmpty();
@@ -286,37 +286,37 @@ class JsonTest {
                 "{\"Text\":null,\"Maybe\":null,\"List\":null,\"MaybeList\":null,\"Map\":null,"
                         + "\"MaybeMap\":null,\"Bytes\":null,\"Number\":null}"
             })
-    void missingIsEmptyUnlessNullable(String json) {
-        assertThat(read(json, Texts.class))
-                .isEqualTo(new Texts("", null, List.of(), null, new TreeMap<>(), null, null, 0));
+    void readsMissingFieldAsEmptyUnlessNullable(String json) {
+        assertThat(read(json, Sample.class))
+                .isEqualTo(new Sample("", null, List.of(), null, new TreeMap<>(), null, null, 0));
     }
 
     @Test
-    void nullInsideOfListsAndMapsIsEmptyText() {
-        var texts = read("{\"List\":[\"a\",null],\"MaybeMap\":{\"k\":null}}", Texts.class);
-        assertThat(texts.list()).containsExactly("a", "");
-        assertThat(texts.maybeMap()).containsEntry("k", "");
+    void readsNullInListsAndMapsAsEmptyString() {
+        var sample = read("{\"List\":[\"a\",null],\"MaybeMap\":{\"k\":null}}", Sample.class);
+        assertThat(sample.list()).containsExactly("a", "");
+        assertThat(sample.maybeMap()).containsEntry("k", "");
         var registration = read("{\"Checks\":[null]}", CatalogRegistration.class);
         assertThat(registration.checks()).isEmpty();
     }
 
     @Test
-    void halfASurrogatePairIsReplaced() {
-        var texts = read("{\"Text\":\"a\\ud800b\\ud83d\\ude00\\udc00\"}", Texts.class);
-        assertThat(texts.text()).isEqualTo("a\uFFFDb\ud83d\ude00\uFFFD");
-        assertThat(text(texts)).contains("\ud83d\ude00");
+    void replacesUnpairedSurrogates() {
+        var sample = read("{\"Text\":\"a\\ud800b\\ud83d\\ude00\\udc00\"}", Sample.class);
+        assertThat(sample.text()).isEqualTo("a\uFFFDb\ud83d\ude00\uFFFD");
+        assertThat(text(sample)).contains("\ud83d\ude00");
     }
 
     @Test
-    void numbersAreNotTexts() {
-        assertThatThrownBy(() -> read("{\"Text\":1}", Texts.class))
+    void doesNotCoerceBetweenNumbersAndStrings() {
+        assertThatThrownBy(() -> read("{\"Text\":1}", Sample.class))
                 .isInstanceOf(UncheckedIOException.class);
-        assertThatThrownBy(() -> read("{\"Number\":\"1\"}", Texts.class))
+        assertThatThrownBy(() -> read("{\"Number\":\"1\"}", Sample.class))
                 .isInstanceOf(UncheckedIOException.class);
     }
 
     @Test
-    void depthIsLimited() {
+    void rejectsDeepNesting() {
         var deep = new ArrayList<Object>();
         for (int i = 0; i < Json.MAX_DEPTH + 1; i++) {
             deep = new ArrayList<>(Arrays.asList((Object) deep));
@@ -326,7 +326,7 @@ class JsonTest {
     }
 
     @Test
-    void durationsAreGoText() {
+    void usesGoFormatForDurations() {
         record Timed(Duration a) {}
         assertThat(text(new Timed(Duration.ofSeconds(90)))).isEqualTo("{\"A\":\"1m30s\"}");
         assertThat(read("{\"A\":1000}", Timed.class).a()).isEqualTo(Duration.ofNanos(1000));
@@ -337,7 +337,7 @@ class JsonTest {
     }
 
     @Test
-    void booleansAreReadWithAndWithoutBlanks() {
+    void readsBooleansWithAndWithoutWhitespace() {
         assertThat(Json.write(true)).asString().isEqualTo("true");
         assertThat(Json.read(Json.write(false), Boolean.class)).isFalse();
         assertThat(Json.read(" true\n".getBytes(UTF_8), Boolean.class)).isTrue();

@@ -39,7 +39,7 @@ final class PackageContentsIT {
 
     private static final Pattern HOME_PATH = Pattern.compile("\\$home/([\\w./-]+)");
 
-    @TempDir private static Path folder;
+    @TempDir private static Path directory;
 
     @BeforeAll
     static void buildPackages() throws IOException {
@@ -53,7 +53,7 @@ final class PackageContentsIT {
                                 "-ec",
                                 BUILD,
                                 "build",
-                                folder.toString(),
+                                directory.toString(),
                                 distribution,
                                 sources),
                         Map.of(
@@ -75,7 +75,7 @@ final class PackageContentsIT {
     @CsvSource({"registry, lib/client.aot", "registry-haproxy, lib/native"})
     void packageContainsEveryFileThatItsLauncherNames(String program, String omitted)
             throws IOException {
-        Path home = folder.resolve("root/usr/lib").resolve(program);
+        Path home = directory.resolve("root/usr/lib").resolve(program);
         String scripts =
                 Files.readString(home.resolve("bin").resolve(program))
                         + Files.readString(home.resolve("lib/launcher.sh"));
@@ -88,7 +88,7 @@ final class PackageContentsIT {
 
     @Test
     void configurationThatHoldsTheHaproxyTokenIsReadableOnlyByRoot() throws IOException {
-        Path file = folder.resolve("root/etc/registry-haproxy.yaml");
+        Path file = directory.resolve("root/etc/registry-haproxy.yaml");
 
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                 .isEqualTo("rw-------");

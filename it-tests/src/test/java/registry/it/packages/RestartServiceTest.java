@@ -31,16 +31,16 @@ class RestartServiceTest {
                Node Type:       voter
             """;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @BeforeEach
     void copyScript() throws IOException {
-        Files.copy(SCRIPT, folder.resolve("restart-service"));
-        program("sleep", "");
+        Files.copy(SCRIPT, directory.resolve("restart-service"));
+        writeStub("sleep", "");
     }
 
-    private void program(String name, String script) throws IOException {
-        Path file = Files.writeString(folder.resolve(name), "#!/bin/sh\n" + script);
+    private void writeStub(String name, String script) throws IOException {
+        Path file = Files.writeString(directory.resolve(name), "#!/bin/sh\n" + script);
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 
@@ -52,7 +52,7 @@ class RestartServiceTest {
      *     key and then to read the Autopilot state
      */
     private Result run(String status, String registry) throws IOException {
-        program(
+        writeStub(
                 "systemctl",
                 """
                 case "$*" in
@@ -63,11 +63,11 @@ class RestartServiceTest {
                 esac
                 """
                         .formatted(status));
-        program("deb-systemd-invoke", "exec systemctl \"$@\"\n");
-        program("registry", registry);
-        String path = folder + ":" + System.getenv("PATH");
+        writeStub("deb-systemd-invoke", "exec systemctl \"$@\"\n");
+        writeStub("registry", registry);
+        String path = directory + ":" + System.getenv("PATH");
         return Launcher.run(
-                List.of("sh", folder.resolve("restart-service").toString()),
+                List.of("sh", directory.resolve("restart-service").toString()),
                 Map.of("PATH", path),
                 "");
     }
@@ -77,7 +77,7 @@ class RestartServiceTest {
     }
 
     @Test
-    void anAgentThatNobodyNeedsIsRestartedWithoutAQuestion() throws Exception {
+    void restartsClientOrSingleServerWithoutQuorumCheck() throws Exception {
         for (String status :
                 List.of(
                         "3 servers, 8 services",
@@ -91,7 +91,7 @@ class RestartServiceTest {
     }
 
     @Test
-    void oneOfSeveralServersIsRestartedWhenTheOthersCanDoWithoutIt() throws Exception {
+    void restartsServerOnlyWhenClusterToleratesFailure() throws Exception {
         String status = "leader n1, 3 servers, 8 services";
         assertThat(run(status, prints(STATE.formatted(1))).all())
                 .isEqualTo("restart registry.service\n");
@@ -102,7 +102,7 @@ class RestartServiceTest {
     }
 
     @Test
-    void aProgramThatCantRunReplacesNone() throws Exception {
+    void doesNotRestartWhenNewVersionFailsToRun() throws Exception {
         assertThat(run("3 servers, 8 services", "echo 'no Java 25' >&2; exit 1").all())
                 .contains(
                         "the old version is still running",
@@ -111,10 +111,10 @@ class RestartServiceTest {
     }
 
     @Test
-    void whoNeedsATokenIsToldWhereItBelongs() throws Exception {
-        String refused =
+    void explainsTokenSetupWhenPermissionIsDenied() throws Exception {
+        String denied =
                 "[ $1 = keygen ] || { echo 'Unexpected response code: 403 (Permission denied: x)' >&2; exit 1; }";
-        assertThat(run("leader n1, 3 servers, 8 services", refused).err())
+        assertThat(run("leader n1, 3 servers, 8 services", denied).err())
                 .contains("operator:read", "CONSUL_HTTP_TOKEN_FILE", "/etc/default/registry")
                 .contains("systemctl restart registry");
     }

@@ -15,11 +15,11 @@ import registry.it.Launcher;
 
 /** Validates the systemd unit files with {@code systemd-analyze}, if it is installed. */
 class UnitFilesTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @ParameterizedTest
     @ValueSource(strings = {"registry", "registry-haproxy"})
-    void systemdUnderstandsTheUnit(String name) throws IOException {
+    void unitFilePassesSystemdVerification(String name) throws IOException {
         Assumptions.assumeTrue(
                 Files.isExecutable(Path.of("/usr/bin/systemd-analyze")),
                 "systemd-analyze is not installed");
@@ -28,7 +28,7 @@ class UnitFilesTest {
                         Path.of(
                                 "../registry-haproxy/src/main/dist/etc/systemd",
                                 name + ".service"));
-        Path unit = folder.resolve(name + ".service");
+        Path unit = directory.resolve(name + ".service");
         // Replace the executables with /bin/true, because systemd-analyze requires them to exist.
         Files.writeString(
                 unit,

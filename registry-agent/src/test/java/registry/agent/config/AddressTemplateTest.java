@@ -50,7 +50,7 @@ class AddressTemplateTest {
                 "{{ GetAllInterfaces | include \"type\" \"IPv4\" | unique \"name\" | sort \"size,-name\" | join \"name\" \",\" }} = lo,docker0,eth0,eth2,eth1",
                 "10.0.0.1 = 10.0.0.1"
             })
-    void templatesOfDocumentationAndCloudImages(String template, String expected)
+    void expandsTemplatesFromDocumentationAndCloudImages(String template, String expected)
             throws ConfigException {
         assertThat(AddressTemplate.expand("k", template, HOST)).isEqualTo(expected);
     }
@@ -72,14 +72,14 @@ class AddressTemplateTest {
                 "{{ GetPrivateIP | attr \"address\" }}",
                 "{{ with $x := GetAllInterfaces }}{{ end }}"
             })
-    void whatIsNotUnderstoodIsNamed(String template) {
+    void rejectsInvalidTemplateAndNamesSetting(String template) {
         assertThatThrownBy(() -> AddressTemplate.expand("bind_addr", template, HOST))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageStartingWith("bind_addr: {{");
     }
 
     @Test
-    void thisHostCanBeAsked() throws ConfigException {
+    void listsInterfacesOfLocalHost() throws ConfigException {
         assertThat(HostDefaults.local().addresses())
                 .extracting(HostAddress::interfaceName)
                 .contains("lo");

@@ -23,8 +23,8 @@ import registry.agent.config.ValueType.Sections;
  * ConfigException} that has a message.
  */
 class ConfigFuzzTest {
-    private static final int FILES = 800;
-    private static final List<String> TEXTS =
+    private static final int FILES_PER_SEED = 800;
+    private static final List<String> STRINGS =
             List.of(
                     "",
                     "x",
@@ -48,13 +48,13 @@ class ConfigFuzzTest {
     @TempDir private Path directory;
 
     @Test
-    void onlyMessagesComeOutOfBadFiles() {
+    void throwsOnlyConfigExceptionForRandomFiles() {
         readFiles(1);
     }
 
     @Test
     @Tag("soak")
-    void onlyMessagesComeOutOfManyMoreBadFiles() {
+    void throwsOnlyConfigExceptionForManySeeds() {
         long first = System.nanoTime();
         for (long seed = first; seed < first + 20; seed++) {
             readFiles(seed);
@@ -63,26 +63,26 @@ class ConfigFuzzTest {
 
     private void readFiles(long seed) {
         var random = new Random(seed);
-        int taken = 0;
-        for (int n = 0; n < FILES; n++) {
+        int accepted = 0;
+        for (int n = 0; n < FILES_PER_SEED; n++) {
             String text = value(random, SettingsTable.CONFIG, 0).toString();
             if (random.nextInt(10) == 0) {
                 text = text.substring(0, random.nextInt(text.length() + 1));
             }
             try {
                 new Sources(directory).file("f.json", text).config();
-                taken++;
+                accepted++;
             } catch (ConfigException e) {
                 assertThat(e.getMessage()).as("seed %d: %s", seed, text).isNotBlank();
             } catch (RuntimeException e) {
                 fail("seed " + seed + ": " + text, e);
             }
         }
-        assertThat(taken).as("seed %d: at least one file is valid", seed).isPositive();
+        assertThat(accepted).as("seed %d: at least one file is valid", seed).isPositive();
     }
 
     @Test
-    void onlyMessagesComeOutOfBytes() {
+    void throwsOnlyConfigExceptionForRandomBytes() {
         long seed = 2;
         var random = new Random(seed);
         for (int n = 0; n < 1000; n++) {
@@ -102,7 +102,7 @@ class ConfigFuzzTest {
 
     private static JsonNode value(Random random, ValueType valueType, int depth) {
         if (depth > 0 && random.nextInt(12) == 0 || depth > 4) {
-            return odd(random, depth);
+            return arbitraryValue(random, depth);
         }
         JsonNodeFactory json = JsonNodeFactory.instance;
         return switch (valueType) {
@@ -121,7 +121,7 @@ class ConfigFuzzTest {
                         case TEXT_MAP -> json.objectNode().set("k", text(random));
                         case TEXTS_MAP ->
                                 json.objectNode().set("k", json.arrayNode().add(text(random)));
-                        case ANY -> odd(random, depth);
+                        case ANY -> arbitraryValue(random, depth);
                     };
         };
     }
@@ -136,19 +136,19 @@ class ConfigFuzzTest {
         return object;
     }
 
-    private static ArrayNode list(Random random, Section of, int depth) {
+    private static ArrayNode list(Random random, Section elementType, int depth) {
         ArrayNode list = JsonNodeFactory.instance.arrayNode();
         for (int n = random.nextInt(3); n > 0; n--) {
-            list.add(value(random, of, depth + 1));
+            list.add(value(random, elementType, depth + 1));
         }
         return list;
     }
 
     private static JsonNode text(Random random) {
-        return JsonNodeFactory.instance.textNode(TEXTS.get(random.nextInt(TEXTS.size())));
+        return JsonNodeFactory.instance.textNode(STRINGS.get(random.nextInt(STRINGS.size())));
     }
 
-    private static JsonNode odd(Random random, int depth) {
+    private static JsonNode arbitraryValue(Random random, int depth) {
         JsonNodeFactory json = JsonNodeFactory.instance;
         return switch (random.nextInt(depth > 6 ? 5 : 8)) {
             case 0 -> json.nullNode();
@@ -156,16 +156,19 @@ class ConfigFuzzTest {
             case 2 -> json.booleanNode(true);
             case 3 -> json.numberNode(-70000);
             case 4 -> text(random);
-            case 5 -> json.arrayNode().add(odd(random, depth + 1)).add(odd(random, depth + 1));
+            case 5 ->
+                    json.arrayNode()
+                            .add(arbitraryValue(random, depth + 1))
+                            .add(arbitraryValue(random, depth + 1));
             case 6 -> {
                 ObjectNode watch = json.objectNode();
                 watch.set(
                         List.of("type", "key", "args", "handler_type", "tag")
                                 .get(random.nextInt(5)),
-                        odd(random, depth + 1));
+                        arbitraryValue(random, depth + 1));
                 yield json.arrayNode().add(watch.put("type", "services"));
             }
-            default -> json.objectNode().set("Odd", odd(random, depth + 1));
+            default -> json.objectNode().set("Odd", arbitraryValue(random, depth + 1));
         };
     }
 }

@@ -33,14 +33,14 @@ class ConfigLoaderTest {
     private Sources sources;
 
     @BeforeEach
-    void sources() {
+    void createSources() {
         sources = new Sources(directory);
     }
 
     // Defaults
 
     @Test
-    void defaultsAreConsuls() throws ConfigException {
+    void usesConsulDefaults() throws ConfigException {
         AgentConfig config = sources.config();
         assertThat(config.node().server()).isFalse();
         assertThat(config.server().bootstrapExpect()).isZero();
@@ -77,7 +77,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void serversStayOnSignals() throws ConfigException {
+    void serverDoesNotLeaveOnSignalsByDefault() throws ConfigException {
         AgentConfig config = sources.flags("{\"server\": true, \"bootstrap_expect\": 1}").config();
         assertThat(config.process().leaveOnTerminate()).isFalse();
         assertThat(config.process().skipLeaveOnInterrupt()).isTrue();
@@ -85,7 +85,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void devIsASingleServerOnLoopbackWithoutADataDirectory() throws ConfigException {
+    void devModeRunsSingleServerOnLoopbackWithoutDataDirectory() throws ConfigException {
         AgentConfig config = sources.dev().host().config();
         assertThat(config.node().devMode()).isTrue();
         assertThat(config.node().server()).isTrue();
@@ -99,7 +99,7 @@ class ConfigLoaderTest {
     // Sources and merging
 
     @Test
-    void filesOfADirectoryCountInByteOrderThenLaterSourcesThenFlags() throws ConfigException {
+    void mergesDirectoryFilesInByteOrderThenFlags() throws ConfigException {
         sources.write(
                         "d/10.json",
                         "{\"node_name\": \"ten\", \"log_level\": \"warn\", \"datacenter\": \"a\"}")
@@ -116,7 +116,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void listsAreAppendedAndMapsMerged() throws ConfigException {
+    void appendsListsAndMergesMaps() throws ConfigException {
         sources.file(
                         "a.json",
                         "{\"retry_join\": [\"a\"], \"node_meta\": {\"x\": \"1\", \"y\": \"1\"}, \"ports\": {\"http\": 1}}")
@@ -135,7 +135,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void serviceAndCheckOfSeveralSourcesAllCount() throws ConfigException {
+    void collectsServicesAndChecksFromAllSources() throws ConfigException {
         sources.file(
                         "a.json",
                         "{\"service\": {\"name\": \"a\"}, \"check\": {\"name\": \"ca\", \"ttl\": \"1m\"}}")
@@ -153,7 +153,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void theLaterDefinitionOfAnIdCountsAndBothFilesAreNamed() throws ConfigException {
+    void usesLastDefinitionOfDuplicateIdAndWarns() throws ConfigException {
         sources.file("a.json", "{\"service\": {\"name\": \"web\", \"port\": 1}}")
                 .file(
                         "b.json",
@@ -170,7 +170,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void otherSuffixesAreSkippedWithConsulsWarning() throws ConfigException {
+    void skipsUnknownExtensionsWithConsulWarning() throws ConfigException {
         sources.write("d/30.txt", "no").path("d");
         assertThat(
                         new Sources(directory)
@@ -186,7 +186,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void aFormatMakesEverySuffixJson() throws ConfigException {
+    void configFormatOverridesFileExtension() throws ConfigException {
         assertThat(
                         sources.file("a.conf", "{\"node_name\": \"x\"}")
                                 .format("json")
@@ -197,7 +197,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void hclAndJsonStandSideBySideInOrderOfTheirNames() throws ConfigException {
+    void mergesHclAndJsonFilesInNameOrder() throws ConfigException {
         sources.write("d/1.json", "{\"node_name\": \"one\", \"datacenter\": \"dc1\"}")
                 .write(
                         "d/2.hcl",
@@ -226,25 +226,25 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void faultsOfHclHaveTheirPlace() {
-        assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n").fault())
+    void reportsLocationOfHclErrors() {
+        assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n").loadError())
                 .isEqualTo(
                         "failed to parse a.hcl:3:9: found web, expected a value; strings must be in double quotes");
-        assertThat(new Sources(directory).file("b.hcl", "foo = 1\n").fault())
+        assertThat(new Sources(directory).file("b.hcl", "foo = 1\n").loadError())
                 .isEqualTo(
                         "failed to parse b.hcl: 1 error occurred:\n\t* invalid config key foo\n\n");
         assertThat(
                         new Sources(directory)
                                 .file("c.hcl", "service { name = \"a\" }\nservice { name = \"b\" }")
-                                .fault())
+                                .loadError())
                 .isEqualTo(
                         "failed to parse c.hcl: 1 error(s) decoding:\n\n* 'service' expected a map, got 'slice'");
-        assertThat(new Sources(directory).format("yaml").fault())
+        assertThat(new Sources(directory).format("yaml").loadError())
                 .isEqualTo("-config-format must be either 'hcl' or 'json'");
     }
 
     @Test
-    void keysAreTakenInAnyLetterCase() throws ConfigException {
+    void matchesKeysCaseInsensitively() throws ConfigException {
         sources.file(
                 "a.json",
                 "{\"Node_Name\": \"n\", \"SERVICE\": {\"Name\": \"w\", \"PORT\": 80, \"Meta\": {\"A\": \"b\"}}}");
@@ -255,14 +255,14 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void emptyFilesSayNothing() throws ConfigException {
+    void ignoresEmptyFiles() throws ConfigException {
         sources.file("a.json", "").file("b.hcl", "").file("c.json", " \n").file("d.json", "null");
         assertThat(sources.config().node().name()).isEqualTo("here");
         assertThat(sources.warnings()).isEmpty();
     }
 
     @Test
-    void loadingAgainSeesTheFilesAsTheyAreNow() throws ConfigException {
+    void reloadReadsChangedFiles() throws ConfigException {
         sources.file("a.json", "{\"service\": {\"name\": \"one\"}}");
         assertThat(sources.config().definitions().services()).hasSize(1);
         sources.write("a.json", "{\"services\": [{\"name\": \"one\"}, {\"name\": \"two\"}]}");
@@ -270,7 +270,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void changesThatNeedARestartAreNamed() throws ConfigException {
+    void listsChangesThatRequireRestart() throws ConfigException {
         sources.file(
                 "a.json", "{\"ports\": {\"http\": 1}, \"log_level\": \"info\", \"domain\": \"a\"}");
         LoadedConfig before = sources.load();
@@ -283,7 +283,7 @@ class ConfigLoaderTest {
     // Definitions
 
     @Test
-    void theArticlesFileMakesAShellCheck() throws ConfigException, IOException {
+    void convertsLegacyScriptCheckToShellCommand() throws ConfigException, IOException {
         try (var in = ConfigLoaderTest.class.getResourceAsStream("web.json")) {
             sources.file("web.json", new String(in.readAllBytes(), StandardCharsets.UTF_8));
         }
@@ -300,7 +300,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void aServiceMayHaveEverything() throws ConfigException {
+    void parsesAllServiceFields() throws ConfigException {
         sources.file(
                 "s.json",
                 """
@@ -323,7 +323,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void aCheckMayHaveEverything() throws ConfigException {
+    void parsesAllCheckFields() throws ConfigException {
         sources.file(
                 "c.json",
                 """
@@ -359,7 +359,7 @@ class ConfigLoaderTest {
                 "{\"check\": {\"name\": \"c\", \"CheckID\": \"x\", \"ttl\": \"1m\"}}",
                 "{\"check\": {\"name\": \"c\", \"ttl\": \"1m\", \"DeregisterCriticalServiceAfter\": \"1h\"}}"
             })
-    void otherSpellingsOfCheckMembersAreTaken(String file) throws ConfigException {
+    void acceptsAliasesOfCheckFields(String file) throws ConfigException {
         assertThat(sources.file("a.json", file).config().definitions().checks()).hasSize(1);
     }
 
@@ -372,8 +372,8 @@ class ConfigLoaderTest {
                 "{\"foo\": 1} | foo",
                 "{\"_comment\": \"x\"} | _comment"
             })
-    void unknownKeysAreRefusedWithConsulsText(String file, String key) {
-        assertThat(sources.file("f.json", file).fault())
+    void rejectsUnknownKeyWithConsulMessage(String file, String key) {
+        assertThat(sources.file("f.json", file).loadError())
                 .isEqualTo(
                         "failed to parse f.json: 1 error occurred:\n\t* invalid config key "
                                 + key
@@ -381,8 +381,8 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void allUnknownKeysAreToldAtOnce() {
-        assertThat(sources.file("f.json", "{\"foo\": 1, \"bar\": 2}").fault())
+    void reportsAllUnknownKeysTogether() {
+        assertThat(sources.file("f.json", "{\"foo\": 1, \"bar\": 2}").loadError())
                 .isEqualTo(
                         "failed to parse f.json: 2 errors occurred:\n\t* invalid config key foo\n\t* invalid config key bar\n\n");
     }
@@ -417,8 +417,8 @@ class ConfigLoaderTest {
                 "{\"watches\": [{\"type\": \"nodes\"}]} | failed to parse f.json: watches[0]: expected \"args\", or \"handler_type\": \"http\" with \"http_handler_config\"",
                 "{\"watches\": [{\"type\": \"nodes\", \"args\": [\"x\"], \"prefix\": \"a\"}]} | failed to parse f.json: watches[0]: Invalid parameters: [prefix]"
             })
-    void wrongValuesAreToldWithFilePathAndValue(String file, String fault) {
-        assertThat(sources.file("f.json", file).fault()).isEqualTo(fault);
+    void reportsFileKeyAndValueOfInvalidSetting(String file, String expectedError) {
+        assertThat(sources.file("f.json", file).loadError()).isEqualTo(expectedError);
     }
 
     @ParameterizedTest
@@ -431,12 +431,13 @@ class ConfigLoaderTest {
                 "{\\n  \"a\": 1,\\n} | failed to parse f.json: unexpected character ('}' (code 125)): was expecting double-quote to start field name (line 3, column 1)",
                 "{\\n \"server\": true\\n | failed to parse f.json: unexpected end of JSON input (line 3, column 1)"
             })
-    void malformedJsonIsToldWithItsLine(String text, String fault) {
-        assertThat(sources.file("f.json", text.replace("\\n", "\n")).fault()).startsWith(fault);
+    void reportsLineOfMalformedJson(String text, String expectedError) {
+        assertThat(sources.file("f.json", text.replace("\\n", "\n")).loadError())
+                .startsWith(expectedError);
     }
 
     @Test
-    void deepAndTrailingJsonIsRefused() {
+    void rejectsDeepNestingAndTrailingJson() {
         assertThat(
                         sources.file(
                                         "f.json",
@@ -444,14 +445,14 @@ class ConfigLoaderTest {
                                                 + "[".repeat(2000)
                                                 + "]".repeat(2000)
                                                 + "}")
-                                .fault())
+                                .loadError())
                 .startsWith("failed to parse f.json: document nesting depth");
-        assertThat(new Sources(directory).file("g.json", "{} {}").fault())
+        assertThat(new Sources(directory).file("g.json", "{} {}").loadError())
                 .startsWith("failed to parse g.json: trailing token");
     }
 
     @Test
-    void watchesOfTheMeshAreLeftOut() throws ConfigException {
+    void ignoresServiceMeshWatchesWithWarning() throws ConfigException {
         sources.file(
                 "w.json",
                 """
@@ -466,7 +467,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void whatADefinitionLeavesOutIsAsInConsul() throws ConfigException {
+    void usesConsulDefaultsForOmittedDefinitionFields() throws ConfigException {
         sources.file(
                 "a.hcl",
                 """
@@ -479,7 +480,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void fragmentsComeAfterFlags() throws ConfigException {
+    void hclFragmentsOverrideFlags() throws ConfigException {
         sources.file("a.json", "{\"domain\": \"file\"}").flags("{\"domain\": \"flag\"}");
         assertThat(sources.config().dns().domain()).isEqualTo("flag");
         assertThat(sources.fragment("domain = \"fragment\"").config().dns().domain())
@@ -487,14 +488,14 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void oneExpectedServerIsBootstrapMode() throws ConfigException {
+    void acceptsBootstrapWithBootstrapExpectOne() throws ConfigException {
         String one = "{\"server\": true, \"bootstrap\": true, \"bootstrap_expect\": 1}";
         assertThat(sources.flags(one).config().server().bootstrapExpect()).isEqualTo(1);
         assertThat(sources.dev().config().server().bootstrapExpect()).isEqualTo(1);
     }
 
     @Test
-    void portsOfZeroAndLessAreOff() throws ConfigException {
+    void disablesZeroAndNegativePorts() throws ConfigException {
         sources.file("a.json", "{\"ports\": {\"http\": 0, \"dns\": -2, \"serf_wan\": 8301}}");
         assertThat(sources.config().ports())
                 .isEqualTo(new AgentConfig.Ports(-1, -1, -1, 8301, 8301, 8300));
@@ -502,7 +503,7 @@ class ConfigLoaderTest {
 
     /** Consul's documentation defines zero as "use the default" for these settings. */
     @Test
-    void zeroStandsForSomeDefaults() throws ConfigException {
+    void treatsZeroAsDefaultWhereConsulDoes() throws ConfigException {
         AgentConfig config =
                 sources.file(
                                 "z.json",
@@ -521,7 +522,8 @@ class ConfigLoaderTest {
     /** The Puppet module for Consul writes each definition with mode 0664. */
     @ParameterizedTest
     @CsvSource({"rw-rw-r--, false", "rw-rw----, false", "rw-r---w-, true", "rw-rw-rw-, true"})
-    void scriptsAreTakenFromFilesWhoeverMayWriteThem(String mode, boolean warned) throws Exception {
+    void acceptsScriptChecksAndWarnsIfFileIsWorldWritable(String mode, boolean warned)
+            throws Exception {
         sources.file(
                         "w.json",
                         "{\"check\": {\"name\": \"c\", \"args\": [\"true\"], \"interval\": \"1m\"}}")
@@ -536,12 +538,12 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void scriptsMayBeForbidden() throws ConfigException {
+    void rejectsScriptChecksWhenDisabled() throws ConfigException {
         sources.file(
                         "w.json",
                         "{\"service\": {\"name\": \"a\", \"check\": {\"args\": [\"true\"], \"interval\": \"1m\"}}}")
                 .flags("{\"enable_local_script_checks\": false}");
-        assertThat(sources.fault())
+        assertThat(sources.loadError())
                 .isEqualTo(
                         "w.json: Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true");
         assertThat(
@@ -555,17 +557,17 @@ class ConfigLoaderTest {
     // Startup errors
 
     @Test
-    void startUpErrorsAreConsuls() throws IOException {
-        assertThat(new Sources(directory).noDataDir().fault())
+    void startupErrorsMatchConsul() throws IOException {
+        assertThat(new Sources(directory).noDataDir().loadError())
                 .isEqualTo("data_dir cannot be empty");
-        assertThat(new Sources(directory).path("nope.json").fault())
+        assertThat(new Sources(directory).path("nope.json").loadError())
                 .isEqualTo(
                         "config: Open failed on nope.json. open nope.json: no such file or directory");
         Files.writeString(directory.resolve("plain"), "");
         assertThat(
                         new Sources(directory)
                                 .flags("{\"data_dir\": \"" + directory.resolve("plain") + "\"}")
-                                .fault())
+                                .loadError())
                 .isEqualTo("data_dir \"plain\" is not a directory");
     }
 
@@ -599,14 +601,14 @@ class ConfigLoaderTest {
                 "{\"ports\": {\"serf_lan\": 0}} | ports.serf_lan and ports.server cannot be disabled, because other agents connect to them",
                 "{\"retry_interval\": \"-1s\"} | retry_interval must be >= 0s, is -1s"
             })
-    void settingsThatContradictAreTold(String flags, String fault) {
-        assertThat(sources.flags(flags).fault()).isEqualTo(fault);
+    void rejectsInvalidAndConflictingSettings(String flags, String expectedError) {
+        assertThat(sources.flags(flags).loadError()).isEqualTo(expectedError);
     }
 
     // Security settings
 
     @Test
-    void tlsOfTheServerPort() throws ConfigException {
+    void parsesRpcTlsSettings() throws ConfigException {
         var tls =
                 sources.file(
                                 "f.json",
@@ -630,8 +632,8 @@ class ConfigLoaderTest {
                 "{\"cert_file\": \"x\"} | cert_file and key_file",
                 "{\"ca_file\": \"x\", \"key_file\": \"x\"} | cert_file and key_file"
             })
-    void halfOfTlsStopsTheStart(String file, String text) {
-        assertThat(sources.file("f.json", file).fault()).startsWith(text);
+    void rejectsIncompleteTlsSettings(String file, String text) {
+        assertThat(sources.file("f.json", file).loadError()).startsWith(text);
     }
 
     @ParameterizedTest
@@ -645,8 +647,8 @@ class ConfigLoaderTest {
                 "{\"acl\": {\"enabled\": true, \"msp_disable_bootstrap\": true}} | acl.msp_disable_bootstrap: access control can always be bootstrapped over HTTP",
                 "{\"auto_config\": {\"enabled\": true}} | auto_config.enabled: agents are not configured by servers"
             })
-    void protectionThatIsNotThereStopsTheStart(String file, String reason) {
-        assertThat(sources.file("f.json", file).fault())
+    void rejectsUnsupportedSecuritySettings(String file, String reason) {
+        assertThat(sources.file("f.json", file).loadError())
                 .isEqualTo(
                         "failed to parse f.json: %s; remove the setting to start without it"
                                 .formatted(reason));
@@ -669,8 +671,8 @@ class ConfigLoaderTest {
                 "{\"tls\": {\"https\": {\"verify_incoming\": true}}} | verify_incoming_https is set, but HTTPS is disabled",
                 "{\"limits\": {\"request_limits\": {\"mode\": \"enforcing\"}}} | limits.request_limits.mode: request rate limiting is not supported"
             })
-    void protectionThatWouldStayOffStopsTheStart(String file, String fault) {
-        assertThat(sources.file("f.json", file).fault()).startsWith(fault);
+    void rejectsSecuritySettingsThatWouldHaveNoEffect(String file, String expectedError) {
+        assertThat(sources.file("f.json", file).loadError()).startsWith(expectedError);
     }
 
     @ParameterizedTest
@@ -686,7 +688,7 @@ class ConfigLoaderTest {
                 "{\"disable_update_check\": true, \"disable_remote_exec\": true, \"disable_host_node_id\": true}",
                 "{\"disable_update_check\": false, \"performance\": {\"rpc_hold_timeout\": \"7s\"}, \"acl\": {\"token_ttl\": \"30s\"}}"
             })
-    void settingsThatHoldAnywayAreTakenInSilence(String file) throws ConfigException {
+    void acceptsHarmlessSettingsWithoutWarning(String file) throws ConfigException {
         assertThat(sources.file("f.json", file).warnings()).isEmpty();
     }
 
@@ -706,8 +708,7 @@ class ConfigLoaderTest {
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {}}}} | service.connect has no effect: there is no service mesh",
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {\"port\": 1}}}} | service.connect has no effect: there is no service mesh"
             })
-    void settingsWithoutEffectAreTakenWithAWarning(String file, String warning)
-            throws ConfigException {
+    void warnsAboutSettingsWithoutEffect(String file, String warning) throws ConfigException {
         assertThat(sources.file("f.json", file).warnings()).containsExactly("f.json: " + warning);
     }
 
@@ -721,11 +722,12 @@ class ConfigLoaderTest {
         assertThat(sources.config().rpcTls().verifyOutgoing())
                 .as("a client agent accepts no incoming RPC connections")
                 .isTrue();
-        assertThat(sources.flags("{\"server\": true}").fault()).startsWith("verify_incoming set");
+        assertThat(sources.flags("{\"server\": true}").loadError())
+                .startsWith("verify_incoming set");
         assertThat(
                         new Sources(directory)
                                 .file("b.json", "{\"auto_encrypt\": {\"tls\": true}}")
-                                .fault())
+                                .loadError())
                 .startsWith("verify_outgoing set");
         assertThat(
                         new Sources(directory)
@@ -737,7 +739,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void tlsOfTheServerPortMayStandInItsOwnSection() throws ConfigException {
+    void parsesInternalRpcTlsSection() throws ConfigException {
         var tls =
                 sources.file(
                                 "f.hcl",
@@ -765,7 +767,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void httpsTakesItsOwnKeysOfTlsBeforeOthers() throws ConfigException {
+    void httpsTlsSectionOverridesDefaults() throws ConfigException {
         var file =
                 sources.file(
                         "f.hcl",
@@ -806,12 +808,12 @@ class ConfigLoaderTest {
                 "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500",
                 "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": Unix sockets are supported only for plain HTTP, in addresses.http"
             })
-    void httpsThatCanNotBeServedAsAskedIsRefused(String file, String fault) {
-        assertThat(sources.file("f.json", file).fault()).contains(fault);
+    void rejectsInvalidHttpsSettings(String file, String expectedError) {
+        assertThat(sources.file("f.json", file).loadError()).contains(expectedError);
     }
 
     @Test
-    void httpThatLeadsRoundTheCertificatesOfHttpsIsTold() throws ConfigException {
+    void warnsWhenPlainHttpBypassesClientCertificates() throws ConfigException {
         String https =
                 "{\"ports\": {\"https\": 8501}, \"ca_file\": \"/a\", \"cert_file\": \"/c\", \"key_file\": \"/k\", \"verify_incoming_https\": true}";
         assertThat(sources.file("f.json", https).warnings()).isEmpty();
@@ -827,15 +829,15 @@ class ConfigLoaderTest {
      */
     @ParameterizedTest
     @ValueSource(strings = {"ui_dir = \"/opt/ui\"", "ui_config { dir = \"/ui\" }", "ui = true"})
-    void theWebPageHasSeveralKeys(String file) throws ConfigException {
+    void enablesWebUiWithAnyOfItsKeys(String file) throws ConfigException {
         assertThat(sources.file("f.hcl", file).config().ui().enabled()).isTrue();
         assertThat(sources.warnings()).isEmpty();
     }
 
     @Test
-    void telemetryIsForWhomItIsWanted() throws ConfigException {
-        AgentConfig.Telemetry usual = sources.config().telemetry();
-        assertThat(usual)
+    void parsesTelemetrySettings() throws ConfigException {
+        AgentConfig.Telemetry defaults = sources.config().telemetry();
+        assertThat(defaults)
                 .isEqualTo(
                         new AgentConfig.Telemetry(
                                 Duration.ZERO,
@@ -864,7 +866,7 @@ class ConfigLoaderTest {
                         sources.file(
                                         "u.json",
                                         "{\"telemetry\": {\"prometheus_retention_time\": \"-1s\"}}")
-                                .fault())
+                                .loadError())
                 .contains("telemetry.prometheus_retention_time");
     }
 
@@ -876,7 +878,7 @@ class ConfigLoaderTest {
                 "{'acl_datacenter': 'dc1', 'acl_default_policy': 'deny', 'acl_master_token': 'm', 'acl_agent_token': 'a'}",
                 "{'acl': {'enabled': true, 'default_policy': 'deny', 'tokens': {'master': 'm', 'agent': 'a'}}, 'acl_master_token': 'x', 'acl_agent_token': 'x'}"
             })
-    void accessControlMeansTheSameUnderAllItsNames(String file) throws ConfigException {
+    void acceptsLegacyAndCurrentAclKeys(String file) throws ConfigException {
         var acl = sources.file("f.json", file.replace('\'', '"')).config().acl();
         assertThat(acl.server())
                 .isEqualTo(AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("m"));
@@ -884,7 +886,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void aReportNamesAllKeysAndAllFaults() throws ConfigException {
+    void reportListsSupportedKeysWarningsAndErrors() throws ConfigException {
         sources.write(
                         "d/a.hcl",
                         """
@@ -912,9 +914,9 @@ class ConfigLoaderTest {
     // Addresses
 
     @Test
-    void severalPrivateAddressesNeedAChoice() throws ConfigException {
+    void requiresExplicitAddressWithMultiplePrivateAddresses() throws ConfigException {
         sources.host("10.0.0.1/8", "10.0.0.2/8");
-        assertThat(sources.fault())
+        assertThat(sources.loadError())
                 .isEqualTo(
                         "Multiple private IPv4 addresses found (10.0.0.1, 10.0.0.2): set bind_addr or advertise_addr");
         assertThat(sources.flags("{\"bind_addr\": \"10.0.0.2\"}").config().addresses().advertise())
@@ -922,9 +924,9 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void noPrivateAddressNeedsAChoiceToo() throws ConfigException {
+    void requiresExplicitAddressWithoutPrivateAddress() throws ConfigException {
         sources.host();
-        assertThat(sources.fault())
+        assertThat(sources.loadError())
                 .isEqualTo("No private IPv4 address found: set bind_addr or advertise_addr");
         AgentConfig config =
                 sources.flags("{\"advertise_addr\": \"8.8.8.8\", \"advertise_addr_wan\": \"::1\"}")
@@ -940,13 +942,13 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void anAddressHasOneForm() throws ConfigException {
+    void normalizesIpv6Address() throws ConfigException {
         sources.flags("{\"advertise_addr\": \"[FD00:0::1]\"}");
         assertThat(sources.config().addresses().advertise()).isEqualTo("fd00::1");
     }
 
     @Test
-    void clientsMayComeInOnSeveralAddresses() throws ConfigException {
+    void acceptsMultipleClientAddresses() throws ConfigException {
         sources.flags("{\"client_addr\": \"127.0.0.1 [::1]\"}");
         assertThat(sources.config().http().addresses()).containsExactly("127.0.0.1", "::1");
         sources.flags("{\"addresses\": {\"http\": \"0.0.0.0\"}}");
@@ -967,29 +969,29 @@ class ConfigLoaderTest {
         "127.0.0.2, false",
         "169.254.1.1, false"
     })
-    void onlyAPrivateAddressIsAdvertisedByItself(String address, boolean isPrivate)
+    void advertisesOnlyPrivateIpv4AddressByDefault(String address, boolean isPrivate)
             throws ConfigException {
         sources.host(address);
         if (isPrivate) {
             assertThat(sources.config().addresses().advertise()).isEqualTo(address);
         } else {
-            assertThat(sources.fault()).startsWith("No private IPv4 address found:");
+            assertThat(sources.loadError()).startsWith("No private IPv4 address found:");
         }
     }
 
     @Test
-    void aHostWithoutIpv4AdvertisesItsPublicAddress() throws ConfigException {
+    void ipv6OnlyHostAdvertisesPublicAddress() throws ConfigException {
         sources.flags("{\"bind_addr\": \"[::]\"}").host("fe80::1/64", "2a00::7/64");
         assertThat(sources.config().addresses().bind()).isEqualTo("::");
         assertThat(sources.config().addresses().advertise()).isEqualTo("2a00::7");
         assertThat(sources.config().addresses().tagged()).containsEntry("lan_ipv6", "2a00::7");
         sources.host("2a00::7/64", "2a00::8/64");
-        assertThat(sources.fault())
+        assertThat(sources.loadError())
                 .startsWith("Multiple public IPv6 addresses found (2a00::7, 2a00::8):");
     }
 
     @Test
-    void templatesStandForAddressesOfTheHost() throws ConfigException {
+    void expandsAddressTemplates() throws ConfigException {
         sources.host("10.0.0.1/24", "10.9.0.1/24", "8.8.8.8/24")
                 .file(
                         "a.hcl",
@@ -1019,7 +1021,7 @@ class ConfigLoaderTest {
      * must not be logged.
      */
     @Test
-    void joiningThroughACloudIsLeftOutWithoutItsSecret() throws ConfigException {
+    void ignoresCloudAutoJoinWithoutLoggingSecret() throws ConfigException {
         sources.file(
                 "a.json",
                 """
@@ -1032,7 +1034,7 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void clientsMayHaveNoAddress() throws ConfigException {
+    void warnsWhenClientAddressIsEmpty() throws ConfigException {
         sources.flags("{\"client_addr\": \"\", \"addresses\": {\"dns\": \"127.0.0.1\"}}");
         assertThat(sources.config().http().addresses()).isEmpty();
         assertThat(sources.config().dns().addresses()).containsExactly("127.0.0.1");

@@ -22,7 +22,7 @@ class ConfigWatcherTest {
 
     /** Creates the symbolic links that Kubernetes uses to mount a ConfigMap. */
     @BeforeEach
-    void mount() throws IOException {
+    void mountConfigMap() throws IOException {
         for (String version : List.of("..one", "..two")) {
             Files.createDirectory(directory.resolve(version));
             Files.writeString(directory.resolve(version).resolve("web.json"), version);
@@ -33,14 +33,14 @@ class ConfigWatcherTest {
     }
 
     @Test
-    void aChangeBeforeTheStartIsSeen() throws Exception {
+    void detectsChangeMadeBeforeStart() throws Exception {
         Files.writeString(directory.resolve("a.json"), "{}");
         watcher.start(changes::release);
         awaitChange();
     }
 
     @Test
-    void newChangedAndRemovedFilesAreSeen() throws Exception {
+    void detectsCreatedModifiedAndDeletedFiles() throws Exception {
         watcher.start(changes::release);
         Path file = directory.resolve("a.json");
         Files.writeString(file, "{}");
@@ -52,7 +52,7 @@ class ConfigWatcherTest {
     }
 
     @Test
-    void anotherTargetOfALinkIsSeen() throws Exception {
+    void detectsChangedSymlinkTarget() throws Exception {
         watcher.start(changes::release);
         Path link = Files.createSymbolicLink(directory.resolve("..new"), Path.of("..two"));
         Files.move(link, directory.resolve("..data"), StandardCopyOption.ATOMIC_MOVE);

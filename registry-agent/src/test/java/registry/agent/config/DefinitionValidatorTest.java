@@ -15,7 +15,7 @@ import registry.server.catalog.MetadataValidator;
 
 class DefinitionValidatorTest {
     @Test
-    void metadataIsLimited() {
+    void rejectsMoreThan64MetadataPairs() {
         var meta = new TreeMap<String, String>();
         for (int n = 0; n < 64; n++) {
             meta.put("k" + n, "v");
@@ -34,13 +34,13 @@ class DefinitionValidatorTest {
                 "a b | Key contains invalid characters",
                 "consul-x | Key prefix 'consul-' is reserved for internal use"
             })
-    void metadataKeysAreLimited(String key, String reason) {
+    void rejectsInvalidMetadataKeys(String key, String reason) {
         assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of(key, "v"))))
                 .contains("Couldn't load metadata pair ('%s', 'v'): %s".formatted(key, reason));
     }
 
     @Test
-    void metadataLengthsAreLimited() {
+    void rejectsOverlongMetadataKeysAndValues() {
         assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of("user.name", "ops"))))
                 .isEmpty();
         assertThat(
@@ -68,9 +68,9 @@ class DefinitionValidatorTest {
                 "1 | -1 | Warning must be greater or equal than 0",
                 "70000 | 0 | DNS Weight must be between 0 and 65535"
             })
-    void weightsAreLimited(int passing, int warning, String fault) {
+    void validatesWeightRanges(int passing, int warning, String expectedError) {
         assertThat(DefinitionValidator.validateWeights(new Weights(passing, warning)).orElse(""))
-                .isEqualTo(fault);
+                .isEqualTo(expectedError);
     }
 
     @ParameterizedTest
@@ -82,10 +82,10 @@ class DefinitionValidatorTest {
                 "lan_ipv4 | 1.2.3.4 | ''",
                 "lan | a.name | ''"
             })
-    void taggedAddressesKeepTheirPromise(String tag, String address, String fault) {
+    void requiresTaggedAddressToMatchIpVersion(String tag, String address, String expectedError) {
         var addresses = new TreeMap<>(Map.of(tag, new ServiceAddress(address, 1)));
         assertThat(DefinitionValidator.validateTaggedAddresses(addresses).orElse(""))
-                .isEqualTo(fault);
+                .isEqualTo(expectedError);
     }
 
     @ParameterizedTest
@@ -101,13 +101,13 @@ class DefinitionValidatorTest {
                 "[::1]",
                 "a::g"
             })
-    void whatIsNoAddressIsNone(String text) {
+    void rejectsInvalidIpAddresses(String text) {
         assertThat(IpAddresses.isIp(text)).isFalse();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"1.2.3.4", "::1", "fe80::1", "::ffff:1.2.3.4", "0.0.0.0", "::"})
-    void whatIsAnAddressIsOne(String text) {
+    void acceptsValidIpAddresses(String text) {
         assertThat(IpAddresses.isIp(text)).isTrue();
     }
 }

@@ -27,7 +27,7 @@ import registry.api.compat.RequestBodyDecoder;
  * bodies are rejected with a useful message.
  */
 class RequestBodyDecoderTest {
-    private static void assertRefused(ThrowingCallable read, String text) {
+    private static void assertRejected(ThrowingCallable read, String text) {
         var error = catchThrowableOfType(ApiException.class, read);
         assertThat(error.kind()).isEqualTo(ApiException.Kind.BAD_REQUEST);
         assertThat(error.text()).isEqualTo("Request decode failed: " + text);
@@ -61,8 +61,8 @@ class RequestBodyDecoderTest {
                 "{\"Check\":{\"Script\":\"true\"}}|json: unknown field \"Script\"",
                 "{\"Check\":[]}|Check: expected an object, not []"
             })
-    void faultsAreGos(String json, String text) {
-        assertRefused(() -> service(bytes(json)), text);
+    void rejectsInvalidServiceBody(String json, String text) {
+        assertRejected(() -> service(bytes(json)), text);
     }
 
     @ParameterizedTest
@@ -79,13 +79,13 @@ class RequestBodyDecoderTest {
                 "[{\"KV\":{\"Flags\":-1}}]|KV.Flags: expected a non-negative integer, not -1",
                 "[{\"KV\":{\"Index\":18446744073709551616}}]|KV.Index: expected a non-negative integer, not 18446744073709551616"
             })
-    void faultsOfListsToo(String json, String text) {
-        assertRefused(() -> txn(bytes(json)), text);
+    void rejectsInvalidTransactionBody(String json, String text) {
+        assertRejected(() -> txn(bytes(json)), text);
     }
 
     /** Some clients send null for map entries that have no value. */
     @Test
-    void nullIsAnEmptyValueInMapsAndLists() {
+    void decodesNullInMapsAndListsAsEmptyString() {
         var service = service(bytes("{\"Name\":\"x\",\"Meta\":{\"a\":null},\"Tags\":[null]}"));
         assertThat(service.meta()).containsEntry("a", "");
         assertThat(service.tags()).containsExactly("");
@@ -97,7 +97,7 @@ class RequestBodyDecoderTest {
     }
 
     @Test
-    void stepsAreReadAsConsulsClientsSendThem() {
+    void decodesTransactionOperationsFromConsulClients() {
         var ops =
                 txn(
                         bytes(
@@ -127,7 +127,7 @@ class RequestBodyDecoderTest {
      * It could not be deregistered, because the URL was too long.
      */
     @Test
-    void idsOfChecksAreLimitedInsideAServiceToo() {
+    void rejectsOverlongCheckIdInServiceDefinition() {
         String json =
                 "{\"Name\":\"x\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"10s\"}}"
                         .formatted("c".repeat(256));
@@ -136,14 +136,14 @@ class RequestBodyDecoderTest {
     }
 
     @Test
-    void depthIsLimited() {
+    void rejectsDeepNesting() {
         String deep = "{\"Meta\":" + "{\"a\":".repeat(70) + "1" + "}".repeat(70) + "}";
         var error = catchThrowableOfType(ApiException.class, () -> service(bytes(deep)));
         assertThat(error.text()).contains("exceeds the maximum allowed (64");
     }
 
     @Test
-    void namesComeInAnyCaseAndWithAliases() {
+    void acceptsFieldNamesInAnyCaseAndAliases() {
         var service =
                 service(
                         bytes(
@@ -169,13 +169,13 @@ class RequestBodyDecoderTest {
     }
 
     @Test
-    void checksHaveTheirIdUnderEitherName() {
+    void acceptsIdOrCheckIdField() {
         assertThat(check(bytes("{\"ID\":\"i\",\"Name\":\"n\"}")).id()).isEqualTo("i");
         assertThat(check(bytes("{\"CheckID\":\"i\",\"Name\":\"n\"}")).id()).isEqualTo("i");
     }
 
     @Test
-    void whatWasReadMayBeRegisteredAgain() {
+    void acceptsCatalogResponseAsRegistration() {
         var registration =
                 registration(
                         bytes(
@@ -213,8 +213,8 @@ class RequestBodyDecoderTest {
                 "{%s}|\"%d\":0",
                 "{%s}|\"Check\":{}"
             })
-    void largeBodiesAreLittleWork(String form, String element) {
-        assertLittleWork(form, element, RequestBodyDecoderTest::service);
+    void boundsAllocationForLargeServiceBody(String template, String element) {
+        assertBoundedAllocation(template, element, RequestBodyDecoderTest::service);
     }
 
     @ParameterizedTest
@@ -226,8 +226,8 @@ class RequestBodyDecoderTest {
                 "{\"Node\":\"a\",\"Checks\":[%s]}|{\"Definition\":{}}",
                 "{\"Node\":\"a\",\"Service\":{\"Tags\":[%s]}}|\"\""
             })
-    void soAreThoseForTheCatalogue(String form, String element) {
-        assertLittleWork(form, element, RequestBodyDecoderTest::registration);
+    void boundsAllocationForLargeCatalogBody(String template, String element) {
+        assertBoundedAllocation(template, element, RequestBodyDecoderTest::registration);
     }
 
     @ParameterizedTest
@@ -235,16 +235,17 @@ class RequestBodyDecoderTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {"[%s]|{}", "[%s]|{\"KV\":{}}", "[%s]|{\"Check\":{\"Check\":{}}}", "[%s]|null"})
-    void soAreTransactions(String form, String element) {
-        assertLittleWork(form, element, RequestBodyDecoderTest::txn);
+    void boundsAllocationForLargeTransactionBody(String template, String element) {
+        assertBoundedAllocation(template, element, RequestBodyDecoderTest::txn);
     }
 
-    private static void assertLittleWork(String form, String element, Consumer<byte[]> reader) {
-        int times = (1 << 20) / (element.length() + 1);
+    private static void assertBoundedAllocation(
+            String template, String element, Consumer<byte[]> reader) {
+        int elementCount = (1 << 20) / (element.length() + 1);
         byte[] json =
                 bytes(
-                        form.formatted(
-                                IntStream.range(0, times)
+                        template.formatted(
+                                IntStream.range(0, elementCount)
                                         .mapToObj(element::formatted)
                                         .collect(Collectors.joining(","))));
         var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();

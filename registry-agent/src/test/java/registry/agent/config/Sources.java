@@ -106,8 +106,9 @@ final class Sources {
     }
 
     LoadedConfig load() throws ConfigException {
-        var machine = new HostDefaults("here", addresses);
-        return ConfigLoader.load(new ConfigSources(dev, paths, format, fragments, flags), machine);
+        var hostDefaults = new HostDefaults("here", addresses);
+        return ConfigLoader.load(
+                new ConfigSources(dev, paths, format, fragments, flags), hostDefaults);
     }
 
     AgentConfig config() throws ConfigException {
@@ -120,7 +121,7 @@ final class Sources {
     }
 
     /** Loads the configuration, which must fail, and returns the error message. */
-    String fault() {
+    String loadError() {
         try {
             load();
         } catch (ConfigException e) {

@@ -37,11 +37,10 @@ public final class TestConfigs {
         }
         try {
             var values = new Object[components.length];
-            for (int at = 0; at < values.length; at++) {
-                var accessor = components[at].getAccessor();
+            for (int i = 0; i < values.length; i++) {
+                var accessor = components[i].getAccessor();
                 accessor.setAccessible(true);
-                values[at] =
-                        components[at].getName().equals(name) ? value : accessor.invoke(record);
+                values[i] = components[i].getName().equals(name) ? value : accessor.invoke(record);
             }
             @SuppressWarnings("unchecked")
             var type = (Class<T>) record.getClass();

@@ -88,7 +88,7 @@ class WanDirectoryTest {
                             ServerRoutes::find);
             transport.serve(rpc.service());
             if (!legacy) {
-                transport.serve(rpc.farService(datacenter, this::self));
+                transport.serve(rpc.wanService(datacenter, this::self));
             }
             closeLater(this);
         }

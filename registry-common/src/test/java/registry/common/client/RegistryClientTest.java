@@ -18,23 +18,23 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 final class RegistryClientTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * Regression test: the JDK's client silently retried a PUT when the connection closed before
      * the response. A check-and-set that had succeeded was repeated and reported as failed.
      */
     @Test
-    void aWriteWhoseConnectionEndsWithoutAWordIsNotSentAgain() throws Exception {
+    void doesNotRetryWriteWhenConnectionClosesWithoutResponse() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
                 var client =
                         new RegistryClient(
                                 URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             var requests = new AtomicInteger();
-            Thread.ofVirtual().start(() -> hangUpOnEachRequest(server, requests));
-            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), PATIENCE))
+            Thread.ofVirtual().start(() -> closeWithoutResponding(server, requests));
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), TIMEOUT))
                     .isInstanceOf(IOException.class);
-            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], PATIENCE))
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], TIMEOUT))
                     .isInstanceOf(IOException.class);
             assertThat(requests).hasValue(2);
         }
@@ -42,20 +42,20 @@ final class RegistryClientTest {
 
     /** A caller that controls a path or a token must not be able to inject headers or requests. */
     @Test
-    void nothingBeginsALineOfItsOwn() throws Exception {
+    void rejectsRequestInjection() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
             var agent = URI.create("http://127.0.0.1:" + server.getLocalPort());
             var requests = new AtomicInteger();
-            Thread.ofVirtual().start(() -> hangUpOnEachRequest(server, requests));
+            Thread.ofVirtual().start(() -> closeWithoutResponding(server, requests));
             try (var client = new RegistryClient(agent, null);
-                    var forger = new RegistryClient(agent, "a\r\nX: b")) {
+                    var maliciousClient = new RegistryClient(agent, "a\r\nX: b")) {
                 for (String path : List.of("/a\r\nX: b", "/a\nX: b", "/a HTTP/1.1", "/a\u0000")) {
-                    assertThatThrownBy(() -> client.get(path, PATIENCE))
+                    assertThatThrownBy(() -> client.get(path, TIMEOUT))
                             .isInstanceOf(ProtocolException.class);
                 }
-                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], PATIENCE))
+                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], TIMEOUT))
                         .hasMessage("net/http: invalid method \"GET /a??\"");
-                assertThatThrownBy(() -> forger.get("/", PATIENCE))
+                assertThatThrownBy(() -> maliciousClient.get("/", TIMEOUT))
                         .hasMessage("net/http: invalid header field value for \"X-Consul-Token\"");
             }
             assertThat(requests).hasValue(0);
@@ -64,23 +64,24 @@ final class RegistryClientTest {
 
     /** A pooled connection is closed by the peer when the agent restarts, for example. */
     @Test
-    void aReadIsSentAgainWhenItsConnectionHasEndedMeanwhile() throws Exception {
+    void retriesReadWhenPooledConnectionWasClosed() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
                 var client =
                         new RegistryClient(
                                 URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
-            Thread.ofVirtual().start(() -> answerOneRequestEach(server));
+            Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server));
             for (int n = 0; n < 3; n++) {
-                assertThat(client.get("/v1/kv/a", PATIENCE).text()).isEqualTo("one");
+                assertThat(client.get("/v1/kv/a", TIMEOUT).text()).isEqualTo("one");
             }
         }
     }
 
-    private static void answerOneRequestEach(ServerSocket server) {
+    private static void serveOneRequestPerConnection(ServerSocket server) {
         while (true) {
-            try (Socket caller = server.accept()) {
-                if (caller.getInputStream().read(new byte[4_096]) > 0) {
-                    caller.getOutputStream()
+            try (Socket connection = server.accept()) {
+                if (connection.getInputStream().read(new byte[4_096]) > 0) {
+                    connection
+                            .getOutputStream()
                             .write(
                                     "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none"
                                             .getBytes(UTF_8));
@@ -96,35 +97,35 @@ final class RegistryClientTest {
      * streamed.
      */
     @Test
-    void aRefusedWriteTellsWhy() throws Exception {
+    void returnsBodyOfUnauthorizedWrite() throws Exception {
         var server =
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext(
                 "/",
                 exchange -> {
-                    byte[] why =
+                    byte[] body =
                             ("no: " + new String(exchange.getRequestBody().readAllBytes(), UTF_8))
                                     .getBytes(UTF_8);
-                    exchange.sendResponseHeaders(401, why.length);
-                    exchange.getResponseBody().write(why);
+                    exchange.sendResponseHeaders(401, body.length);
+                    exchange.getResponseBody().write(body);
                     exchange.close();
                 });
         server.start();
         try (var client =
                 new RegistryClient(
                         URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
-            RegistryClient.Response answer = client.put("/v1/acl", "me".getBytes(UTF_8), PATIENCE);
-            assertThat(answer.status()).isEqualTo(401);
-            assertThat(answer.text()).isEqualTo("no: me");
+            RegistryClient.Response response = client.put("/v1/acl", "me".getBytes(UTF_8), TIMEOUT);
+            assertThat(response.status()).isEqualTo(401);
+            assertThat(response.text()).isEqualTo("no: me");
         } finally {
             server.stop(0);
         }
     }
 
-    private static void hangUpOnEachRequest(ServerSocket server, AtomicInteger requests) {
+    private static void closeWithoutResponding(ServerSocket server, AtomicInteger requests) {
         while (true) {
-            try (Socket caller = server.accept()) {
-                if (caller.getInputStream().read(new byte[4_096]) > 0) {
+            try (Socket connection = server.accept()) {
+                if (connection.getInputStream().read(new byte[4_096]) > 0) {
                     requests.incrementAndGet();
                 }
             } catch (IOException closed) {

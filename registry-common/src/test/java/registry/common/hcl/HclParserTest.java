@@ -45,7 +45,7 @@ class HclParserTest {
     }
 
     @Test
-    void aConfigurationIsTheTreeThatJsonWouldGive() {
+    void parsesConfigurationIntoJsonTree() {
         assertThat(json(CONFIG))
                 .isEqualTo(
                         "{\"node_name\":\"web-1\",\"server\":true,\"ports\":{\"http\":8500,\"dns\":-1},"
@@ -57,7 +57,7 @@ class HclParserTest {
     }
 
     @Test
-    void objectsOfOneNameAreAList() {
+    void collectsRepeatedBlocksIntoList() {
         assertThat(json("a { x = 1 } a { x = 2 }\na = { x = 3 }"))
                 .isEqualTo("{\"a\":[{\"x\":1},{\"x\":2},{\"x\":3}]}");
         assertThat(json("key \"a\" { policy = \"read\" }\nkey \"\" \"b\" { y = false }"))
@@ -81,7 +81,7 @@ class HclParserTest {
                 "`a-b.c_d = true`, `{\"a-b.c_d\":true}`",
                 "``, `{}`",
             })
-    void valuesOfEachForm(String hcl, String expected) {
+    void parsesEachValueType(String hcl, String expected) {
         String tree = json(hcl == null ? "" : hcl);
         assertThat(tree.replace("\\\"c\\\"", "\"c\"")).isEqualTo(expected);
     }
@@ -108,7 +108,7 @@ class HclParserTest {
                 "`a = 'x'`|1|5|`found ', but strings must be in double quotes`",
                 "`a = /x`|1|5|`found /, but strings must be in double quotes`",
             })
-    void faultsAreSaidWithTheirPlace(String hcl, int line, int column, String message) {
+    void reportsLineAndColumnOfSyntaxError(String hcl, int line, int column, String message) {
         assertThatThrownBy(() -> HclParser.parse(hcl))
                 .isInstanceOfSatisfying(
                         HclParser.SyntaxException.class,
@@ -121,7 +121,7 @@ class HclParserTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"a {", "[", "[{b = [", "\"a\" "})
-    void depthIsBounded(String nest) {
+    void rejectsDeepNesting(String nest) {
         assertThatThrownBy(() ->
                         HclParser.parse(
                                 (nest.startsWith("[") ? "a = " : "") + nest.repeat(100_000)))
@@ -134,7 +134,7 @@ class HclParserTest {
      * take 20 seconds.
      */
     @Test
-    void lengthOfANumberIsBounded() {
+    void rejectsOverlongNumber() {
         assertThatThrownBy(() -> HclParser.parse("a = " + "1".repeat(500_000)))
                 .isInstanceOf(HclParser.SyntaxException.class)
                 .hasMessage("found …, expected a number");
@@ -145,18 +145,18 @@ class HclParserTest {
      * input.
      */
     @Test
-    void anyTextIsReadOrRefused() {
+    void throwsOnlySyntaxExceptionForRandomInput() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         String alphabet = "{}[]=,\"\\<-$#/* \n\tabE019.xué\0\uD83D";
         for (int round = 0; round < 20_000; round++) {
             var text = new StringBuilder(round % 2 == 0 ? CONFIG : "");
             for (int i = random.nextInt(20); i >= 0; i--) {
-                int at = random.nextInt(text.length() + 1);
-                if (random.nextBoolean() || at == text.length()) {
-                    text.insert(at, alphabet.charAt(random.nextInt(alphabet.length())));
+                int position = random.nextInt(text.length() + 1);
+                if (random.nextBoolean() || position == text.length()) {
+                    text.insert(position, alphabet.charAt(random.nextInt(alphabet.length())));
                 } else {
-                    text.delete(at, Math.min(text.length(), at + random.nextInt(8)));
+                    text.delete(position, Math.min(text.length(), position + random.nextInt(8)));
                 }
             }
             try {

@@ -11,36 +11,36 @@ class ConnectionLimiterTest {
     private static final InetAddress ONE = InetAddress.ofLiteral("10.0.0.1");
     private static final InetAddress OTHER = InetAddress.ofLiteral("10.0.0.2");
 
-    private final List<String> ended = new ArrayList<>();
-    private final ConnectionLimiter<String> limit = new ConnectionLimiter<>(4, 3, ended::add);
+    private final List<String> evicted = new ArrayList<>();
+    private final ConnectionLimiter<String> limiter = new ConnectionLimiter<>(4, 3, evicted::add);
 
     @Test
-    void whoHasTheMostLosesItsOldestPlace() {
-        assertThat(limit.tryAcquire(ONE, "a")).isTrue();
-        assertThat(limit.tryAcquire(ONE, "b")).isTrue();
-        assertThat(limit.tryAcquire(ONE, "c")).isTrue();
-        assertThat(limit.tryAcquire(ONE, "d")).as("exceeds the per-client limit").isFalse();
-        assertThat(limit.tryAcquire(OTHER, "e")).isTrue();
-        assertThat(ended).isEmpty();
+    void evictsLeastRecentlyUsedConnectionOfLargestClient() {
+        assertThat(limiter.tryAcquire(ONE, "a")).isTrue();
+        assertThat(limiter.tryAcquire(ONE, "b")).isTrue();
+        assertThat(limiter.tryAcquire(ONE, "c")).isTrue();
+        assertThat(limiter.tryAcquire(ONE, "d")).as("exceeds the per-client limit").isFalse();
+        assertThat(limiter.tryAcquire(OTHER, "e")).isTrue();
+        assertThat(evicted).isEmpty();
 
-        limit.touch(ONE, "a");
-        limit.touch(ONE, "none");
-        assertThat(limit.tryAcquire(OTHER, "f")).isTrue();
-        assertThat(ended).containsExactly("b");
+        limiter.touch(ONE, "a");
+        limiter.touch(ONE, "none");
+        assertThat(limiter.tryAcquire(OTHER, "f")).isTrue();
+        assertThat(evicted).containsExactly("b");
 
-        limit.release(ONE, "b");
-        limit.release(ONE, "a");
-        limit.release(ONE, "a");
-        assertThat(limit.tryAcquire(OTHER, "g")).isTrue();
-        assertThat(ended).containsExactly("b");
+        limiter.release(ONE, "b");
+        limiter.release(ONE, "a");
+        limiter.release(ONE, "a");
+        assertThat(limiter.tryAcquire(OTHER, "g")).isTrue();
+        assertThat(evicted).containsExactly("b");
     }
 
     @Test
-    void aNetworkOfIpv6IsOneClient() {
+    void treatsIpv6NetworkAsOneClient() {
         for (int n = 0; n < 3; n++) {
-            limit.tryAcquire(InetAddress.ofLiteral("2001:db8::1:" + n), "host" + n);
+            limiter.tryAcquire(InetAddress.ofLiteral("2001:db8::1:" + n), "host" + n);
         }
-        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), "same")).isFalse();
-        assertThat(limit.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), "next")).isTrue();
+        assertThat(limiter.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), "same")).isFalse();
+        assertThat(limiter.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), "next")).isTrue();
     }
 }

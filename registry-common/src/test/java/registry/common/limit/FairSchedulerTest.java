@@ -124,9 +124,9 @@ class FairSchedulerTest {
 
     @Test
     void stuckThreadsDoNotBlockTheirClientPermanently() {
-        var impatient = new FairScheduler(CARRIERS, 1);
+        var shortTimeoutScheduler = new FairScheduler(CARRIERS, 1);
         for (int i = 0; i < 3 * BATCH_SIZE; i++) {
-            impatient.execute("client", started::add, () -> {});
+            shortTimeoutScheduler.execute("client", started::add, () -> {});
         }
         await().atMost(1, MINUTES).until(() -> started.size() == 3 * BATCH_SIZE);
     }

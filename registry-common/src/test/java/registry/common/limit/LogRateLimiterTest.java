@@ -7,13 +7,13 @@ import org.junit.jupiter.api.Test;
 
 class LogRateLimiterTest {
     @Test
-    void aLineIsAllowedOnceInAnInterval() {
-        var hour = new LogRateLimiter(Duration.ofHours(1));
-        assertThat(hour.allows("a")).isTrue();
-        assertThat(hour.allows("b")).isTrue();
-        assertThat(hour.allows("a")).isFalse();
-        var none = new LogRateLimiter(Duration.ZERO);
-        assertThat(none.allows("a")).isTrue();
-        assertThat(none.allows("a")).isTrue();
+    void allowsEachKeyOncePerInterval() {
+        var hourly = new LogRateLimiter(Duration.ofHours(1));
+        assertThat(hourly.allows("a")).isTrue();
+        assertThat(hourly.allows("b")).isTrue();
+        assertThat(hourly.allows("a")).isFalse();
+        var unlimited = new LogRateLimiter(Duration.ZERO);
+        assertThat(unlimited.allows("a")).isTrue();
+        assertThat(unlimited.allows("a")).isTrue();
     }
 }

@@ -23,7 +23,7 @@ class GoUrlTest {
                 "http://web?x={a}|%zz web 80 /?x={a}|%zz",
                 "http://bücher/ xn--bcher-kva 80 /"
             })
-    void hostPortAndTarget(String text, String host, int port, String target) {
+    void parsesHostPortAndTarget(String text, String host, int port, String target) {
         GoUrl url = GoUrl.parse(text);
         assertThat(url.host()).isEqualTo(host);
         assertThat(url.port()).isEqualTo(port);
@@ -43,8 +43,9 @@ class GoUrlTest {
                 "http://a b/|invalid host or port",
                 "http://web/%z|invalid URL escape \"%z\""
             })
-    void faults(String text, String fault) {
-        assertThatThrownBy(() -> GoUrl.parse(text)).hasMessage("parse \"" + text + "\": " + fault);
+    void rejectsInvalidUrls(String text, String expectedError) {
+        assertThatThrownBy(() -> GoUrl.parse(text))
+                .hasMessage("parse \"" + text + "\": " + expectedError);
     }
 
     /** Covers the examples of RFC 3986, section 5.4, that can occur in HTTP redirects. */
@@ -67,10 +68,10 @@ class GoUrlTest {
                 "../../../g http://a/g",
                 "https://b/x https://b/x"
             })
-    void locationsLeadOn(String location, String to) {
+    void resolvesRedirectLocations(String location, String expected) {
         GoUrl url = GoUrl.parse("http://a/b/c/d;p?q").resolve(location);
         String query = url.query() == null ? "" : "?" + url.query();
-        assertThat(url.scheme() + "://" + url.authority() + url.path() + query).isEqualTo(to);
+        assertThat(url.scheme() + "://" + url.authority() + url.path() + query).isEqualTo(expected);
     }
 
     @ParameterizedTest
@@ -84,12 +85,12 @@ class GoUrlTest {
                 "http://u@web:80/a:b@c http://u@web:80/a:b@c",
                 "http://web/a:b@c http://web/a:b@c"
             })
-    void passwordsAreNotShown(String url, String shown) {
-        assertThat(GoUrl.withoutPassword(url)).isEqualTo(shown);
+    void redactsPasswords(String url, String redacted) {
+        assertThat(GoUrl.withoutPassword(url)).isEqualTo(redacted);
     }
 
     @Test
-    void javasClientsGetWhatTheyTake() {
+    void convertsToUriThatJdkClientsAccept() {
         assertThat(GoUrl.parse("http://u:p@[127.0.0.1]:81/{a}?b={c}&d=%7B").toUri())
                 .hasToString("http://127.0.0.1:81/%7Ba%7D");
         assertThat(GoUrl.parse("http://:81").toUri()).hasToString("http://localhost:81");

@@ -13,7 +13,7 @@ class IpAddressesTest {
         "fd00::1, [fd00::1]:8300",
         "s1.example, s1.example:8300"
     })
-    void textAndBack(String host, String text) {
+    void formatsAndParsesHostWithPort(String host, String text) {
         assertThat(IpAddresses.withPort(host, 8300)).isEqualTo(text);
         assertThat(IpAddresses.socketAddress(text)).isEqualTo(new InetSocketAddress(host, 8300));
     }

@@ -15,10 +15,10 @@ class AsyncLogStreamTest {
     private static final byte[] LINE = ("line\n").getBytes(UTF_8);
 
     /** An output stream that blocks each write until the test releases a permit. */
-    private static final class Reader extends OutputStream {
-        private final Semaphore allowed = new Semaphore(0);
-        private final AtomicLong taken = new AtomicLong();
-        private volatile boolean full;
+    private static final class BlockingSink extends OutputStream {
+        private final Semaphore permits = new Semaphore(0);
+        private final AtomicLong written = new AtomicLong();
+        private volatile boolean diskFull;
 
         @Override
         public void write(int b) {
@@ -27,51 +27,51 @@ class AsyncLogStreamTest {
 
         @Override
         public void write(byte[] line, int offset, int length) throws IOException {
-            allowed.acquireUninterruptibly();
-            if (full) {
+            permits.acquireUninterruptibly();
+            if (diskFull) {
                 throw new IOException("No space left on device");
             }
-            taken.incrementAndGet();
+            written.incrementAndGet();
         }
     }
 
-    private final Reader reader = new Reader();
+    private final BlockingSink sink = new BlockingSink();
     private final AtomicLong dropped = new AtomicLong();
-    private final AsyncLogStream output = new AsyncLogStream(reader, this::tell);
+    private final AsyncLogStream output = new AsyncLogStream(sink, this::reportDropped);
 
     /**
      * Records the number of dropped lines and logs a line about them, as a logger would. That line
      * must not be dropped.
      */
-    private void tell(long count) {
+    private void reportDropped(long count) {
         dropped.addAndGet(count);
         output.write(LINE, 0, LINE.length);
     }
 
     @Test
-    void whatNobodyTakesIsDroppedAndCountedLater() throws IOException {
+    void dropsLinesWhileSinkBlocksAndReportsCountLater() throws IOException {
         for (int i = 0; i < 3000; i++) {
             output.write(LINE);
         }
         assertThat(dropped).hasValue(0);
 
-        reader.allowed.release(1_000_000);
-        await().atMost(20, SECONDS).until(() -> reader.taken.get() == 1002);
+        sink.permits.release(1_000_000);
+        await().atMost(20, SECONDS).until(() -> sink.written.get() == 1002);
         assertThat(dropped).hasValue(1999);
     }
 
     @Test
-    void linesAfterAFullDiskAreWritten() throws IOException {
-        reader.full = true;
+    void resumesWritingAfterDiskWasFull() throws IOException {
+        sink.diskFull = true;
         output.write(LINE);
         output.write(LINE);
-        reader.allowed.release(2);
-        await().atMost(20, SECONDS).until(() -> reader.allowed.availablePermits() == 0);
+        sink.permits.release(2);
+        await().atMost(20, SECONDS).until(() -> sink.permits.availablePermits() == 0);
 
-        reader.full = false;
-        reader.allowed.release(2);
+        sink.diskFull = false;
+        sink.permits.release(2);
         output.write(LINE);
-        await().atMost(20, SECONDS).until(() -> reader.taken.get() == 2);
+        await().atMost(20, SECONDS).until(() -> sink.written.get() == 2);
         assertThat(dropped).hasValue(2);
     }
 }

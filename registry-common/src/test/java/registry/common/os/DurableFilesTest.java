@@ -15,23 +15,24 @@ class DurableFilesTest {
     @TempDir private Path dir;
 
     @Test
-    void anErrorNamesTheFileAndTheReason() throws IOException {
+    void errorMessageIncludesFileAndReason() throws IOException {
         Path file = Files.createFile(dir.resolve("file"));
-        Path none = dir.resolve("none");
-        assertThat(explained(() -> DurableFiles.open(none)))
-                .isEqualTo(none + ": no such file or directory");
-        assertThat(explained(() -> DurableFiles.open(dir))).isEqualTo(dir + ": is a directory");
-        assertThat(explained(() -> Files.createDirectories(file)))
+        Path missing = dir.resolve("none");
+        assertThat(errorMessageOf(() -> DurableFiles.open(missing)))
+                .isEqualTo(missing + ": no such file or directory");
+        assertThat(errorMessageOf(() -> DurableFiles.open(dir)))
+                .isEqualTo(dir + ": is a directory");
+        assertThat(errorMessageOf(() -> Files.createDirectories(file)))
                 .isEqualTo(file + ": exists and is not a directory");
-        assertThat(explained(() -> Files.delete(dir)))
+        assertThat(errorMessageOf(() -> Files.delete(dir)))
                 .isEqualTo(dir + ": the directory is not empty");
-        assertThat(explained(() -> Files.createFile(file.resolve("x"))))
+        assertThat(errorMessageOf(() -> Files.createFile(file.resolve("x"))))
                 .isEqualTo(file + "/x: Not a directory");
         assertThat(DurableFiles.explain(new IOException("broken"))).isEqualTo("broken");
     }
 
-    private static String explained(ThrowingCallable use) {
-        IOException failure = catchThrowableOfType(IOException.class, use);
+    private static String errorMessageOf(ThrowingCallable operation) {
+        IOException failure = catchThrowableOfType(IOException.class, operation);
         return DurableFiles.explain(new UncheckedIOException(failure));
     }
 }

@@ -28,7 +28,7 @@ class HeapMonitorTest {
                     () -> nanos);
 
     @Test
-    void garbageIsNoUse() {
+    void doesNotCountGarbageAsUsage() {
         live = 60;
         used = 119;
         assertThat(heap.checkExceeds(LIMIT)).isFalse();
@@ -40,7 +40,7 @@ class HeapMonitorTest {
     }
 
     @Test
-    void nearTheLimitTheHeapIsCollectedAfterEachSixteenth() {
+    void collectsNearLimitOnlyAfterGrowthOfOneSixteenth() {
         live = 119;
         used = 121;
         heap.checkExceeds(LIMIT);
@@ -54,7 +54,7 @@ class HeapMonitorTest {
     }
 
     @Test
-    void aFullHeapIsCollectedAgainAfterFiftyTimesAsLong() {
+    void waitsFiftyTimesCollectionTimeBeforeCollectingFullHeapAgain() {
         live = 130;
         used = 140;
         assertThat(heap.checkExceeds(LIMIT)).isTrue();
@@ -68,7 +68,7 @@ class HeapMonitorTest {
     }
 
     @Test
-    void whatToSetFitsTheWholeHeap() {
+    void suggestedSettingIncludesYoungGeneration() {
         // The young generation takes 24 MB of a 512 MB heap.
         assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
         assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");

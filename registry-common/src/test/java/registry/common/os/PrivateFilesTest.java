@@ -14,29 +14,29 @@ import org.junit.jupiter.api.io.TempDir;
 class PrivateFilesTest {
     @TempDir private Path dir;
 
-    private static String rights(Path path) throws IOException {
+    private static String permissions(Path path) throws IOException {
         return PosixFilePermissions.toString(Files.getPosixFilePermissions(path));
     }
 
     @Test
-    void aLinkThatWaitsForTheFileIsReplaced() throws IOException {
-        Path trap = Files.createFile(dir.resolve("trap"));
-        Path file = Files.createSymbolicLink(dir.resolve("file"), trap);
+    void replacesExistingSymlinkInsteadOfFollowingIt() throws IOException {
+        Path linkTarget = Files.createFile(dir.resolve("trap"));
+        Path file = Files.createSymbolicLink(dir.resolve("file"), linkTarget);
         try (OutputStream out = PrivateFiles.create(file)) {
             out.write('x');
         }
-        assertThat(trap).isEmptyFile();
+        assertThat(linkTarget).isEmptyFile();
         assertThat(Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)).isTrue();
-        assertThat(rights(file)).isEqualTo("rw-------");
+        assertThat(permissions(file)).isEqualTo("rw-------");
     }
 
     @Test
-    void aDirectoryThatWasOpenIsClosed() throws IOException {
+    void restrictsPermissionsOfNewAndExistingDirectories() throws IOException {
         Path open = Files.createDirectory(dir.resolve("open"));
         Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxrwxr-x"));
         PrivateFiles.createDirectory(open);
         PrivateFiles.createDirectory(dir.resolve("a/b"));
-        assertThat(rights(open)).isEqualTo("rwx------");
-        assertThat(rights(dir.resolve("a/b"))).isEqualTo("rwx------");
+        assertThat(permissions(open)).isEqualTo("rwx------");
+        assertThat(permissions(dir.resolve("a/b"))).isEqualTo("rwx------");
     }
 }

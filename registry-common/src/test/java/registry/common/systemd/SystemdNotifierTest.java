@@ -22,13 +22,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SystemdNotifierTest {
     private static final int MSG_DONTWAIT = 0x40;
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void systemdHearsHowWeAre(boolean isAbstract) throws Throwable {
-        String name = (isAbstract ? "@" : "") + folder.resolve("notify");
-        try (var systemd = new Datagrams(name)) {
+    void sendsStateChangesToSystemd(boolean isAbstract) throws Throwable {
+        String name = (isAbstract ? "@" : "") + directory.resolve("notify");
+        try (var systemd = new NotifySocket(name)) {
             var notifier = notifier(Map.of("NOTIFY_SOCKET", name, "WATCHDOG_USEC", "30000"));
             assertThat(notifier.watchdog()).isEqualTo(Duration.ofMillis(30));
             notifier.alive();
@@ -52,24 +52,24 @@ class SystemdNotifierTest {
     }
 
     @Test
-    void withoutSystemdNothingHappens() {
-        var none = notifier(Map.of("WATCHDOG_USEC", "30000"));
-        assertThat(none.isEnabled()).isFalse();
-        assertThat(none.watchdog()).isZero();
-        none.alive();
-        none.stopping();
-        var gone = notifier(Map.of("NOTIFY_SOCKET", folder.resolve("gone").toString()));
-        gone.alive();
-        gone.stopping();
+    void doesNothingWithoutSystemd() {
+        var disabled = notifier(Map.of("WATCHDOG_USEC", "30000"));
+        assertThat(disabled.isEnabled()).isFalse();
+        assertThat(disabled.watchdog()).isZero();
+        disabled.alive();
+        disabled.stopping();
+        var missingSocket = notifier(Map.of("NOTIFY_SOCKET", directory.resolve("gone").toString()));
+        missingSocket.alive();
+        missingSocket.stopping();
     }
 
     @Test
-    void theWatchdogOfAnotherProcessIsNotOurs() {
+    void ignoresWatchdogOfAnotherProcess() {
         var notifier =
                 notifier(
                         Map.of(
                                 "NOTIFY_SOCKET",
-                                folder.resolve("gone").toString(),
+                                directory.resolve("gone").toString(),
                                 "WATCHDOG_USEC",
                                 "30000",
                                 "WATCHDOG_PID",
@@ -90,19 +90,22 @@ class SystemdNotifierTest {
      * A Unix datagram socket that stands in for systemd. It uses native calls because the JDK does
      * not support this socket type.
      */
-    private static final class Datagrams implements AutoCloseable {
+    private static final class NotifySocket implements AutoCloseable {
         private final Arena arena = Arena.ofShared();
         private final MethodHandle recv = function("recv", true, 0, 1L, 1L, 0);
         private final MethodHandle close = function("close", false, 0);
         private final int descriptor;
 
         @SuppressWarnings("restricted")
-        private static MethodHandle function(String name, boolean returnsLong, Object... like) {
+        private static MethodHandle function(
+                String name, boolean returnsLong, Object... sampleArguments) {
             Linker linker = Linker.nativeLinker();
-            var arguments = new java.lang.foreign.MemoryLayout[like.length];
-            for (int at = 0; at < like.length; at++) {
-                arguments[at] =
-                        like[at] instanceof Long ? ValueLayout.JAVA_LONG : ValueLayout.JAVA_INT;
+            var arguments = new java.lang.foreign.MemoryLayout[sampleArguments.length];
+            for (int i = 0; i < sampleArguments.length; i++) {
+                arguments[i] =
+                        sampleArguments[i] instanceof Long
+                                ? ValueLayout.JAVA_LONG
+                                : ValueLayout.JAVA_INT;
             }
             return linker.downcallHandle(
                     linker.defaultLookup().findOrThrow(name),
@@ -110,7 +113,7 @@ class SystemdNotifierTest {
                             returnsLong ? ValueLayout.JAVA_LONG : ValueLayout.JAVA_INT, arguments));
         }
 
-        Datagrams(String name) throws Throwable {
+        NotifySocket(String name) throws Throwable {
             descriptor = (int) function("socket", false, 0, 0, 0).invoke(1, 2, 0);
             byte[] path = name.getBytes(StandardCharsets.UTF_8);
             if (path[0] == '@') {

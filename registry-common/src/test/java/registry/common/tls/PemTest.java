@@ -37,7 +37,7 @@ class PemTest {
             -----END CERTIFICATE-----
             """;
 
-    private static final String LOCKED =
+    private static final String ENCRYPTED_KEY =
             """
             -----BEGIN EC PRIVATE KEY-----
             Proc-Type: 4,ENCRYPTED
@@ -56,26 +56,26 @@ class PemTest {
     }
 
     @Test
-    void aFileMayHoldOtherThingsToo() throws IOException {
-        String words = "Certificate:\n    Data: what openssl -text prints - and more\n";
-        for (String all :
+    void ignoresUnrelatedContent() throws IOException {
+        String preamble = "Certificate:\n    Data: what openssl -text prints - and more\n";
+        for (String content :
                 new String[] {
-                    words + CERTIFICATE + CERTIFICATE + KEY,
-                    (KEY + words + CERTIFICATE + CERTIFICATE).replace("\n", "\r\n")
+                    preamble + CERTIFICATE + CERTIFICATE + KEY,
+                    (KEY + preamble + CERTIFICATE + CERTIFICATE).replace("\n", "\r\n")
                 }) {
-            Path file = file(all);
+            Path file = file(content);
             assertThat(Pem.certificates("cert_file", file)).hasSize(2);
             assertThat(Pem.key("key_file", file).getAlgorithm()).isEqualTo("EC");
         }
     }
 
     @Test
-    void whatIsMissingOrLockedIsSaid() throws IOException {
+    void rejectsMissingCertificateAndEncryptedKey() throws IOException {
         Path key = file(KEY);
         assertThatThrownBy(() -> Pem.certificates("cert_file", key))
                 .hasMessage("cert_file: " + key + ": no PEM-encoded certificate found");
-        Path locked = file(LOCKED);
-        assertThatThrownBy(() -> Pem.key("key_file", locked))
+        Path encrypted = file(ENCRYPTED_KEY);
+        assertThatThrownBy(() -> Pem.key("key_file", encrypted))
                 .hasMessageContaining("password-protected keys are not supported");
     }
 }

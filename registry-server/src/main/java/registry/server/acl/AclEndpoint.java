@@ -349,7 +349,7 @@ public record AclEndpoint(
                 request, checks.stream().map(each -> each.evaluate(caller.rules())).toList());
     }
 
-    private static ReadPlan read(String scope, ReadPlan.ForCaller query) {
+    private static ReadPlan read(String scope, ReadPlan.Query query) {
         return ReadPlan.of(scope, query).uncached();
     }
 

@@ -54,7 +54,7 @@ public final class AclObjects {
             return id.isEmpty()
                     ? state
                             .table(table)
-                            .group(table.groupings().getFirst(), objectName)
+                            .group(table.secondaryIndexes().getFirst(), objectName)
                             .values()
                             .stream()
                             .findFirst()

@@ -47,7 +47,7 @@ public final class AclTables {
                             StoredToken.class,
                             row -> key(row.token()),
                             List.of(BY_SECRET))
-                    .carriedBy(
+                    .restoredBy(
                             (row, current, offset) ->
                                     new StoredToken(
                                             withRestoreIndex(row.token(), offset),
@@ -63,7 +63,7 @@ public final class AclTables {
                             AclPolicy.class,
                             AclPolicy::id,
                             List.of(new TableDef.SecondaryIndex<>(AclPolicy::name)))
-                    .carriedBy(
+                    .restoredBy(
                             (row, current, offset) -> withRestoreIndex(row, offset),
                             "acl-policies");
 
@@ -73,7 +73,7 @@ public final class AclTables {
                             AclRole.class,
                             AclRole::id,
                             List.of(new TableDef.SecondaryIndex<>(AclRole::name)))
-                    .carriedBy(
+                    .restoredBy(
                             (row, current, offset) -> withRestoreIndex(row, offset), "acl-roles");
 
     /** The node tokens of agents, keyed by lowercase node name. */

@@ -38,7 +38,7 @@ public final class ReplicatedAclTable {
 
     public static final TableDef<Copied> REPLICAS =
             TableDef.of("acl-copies", Copied.class, Copied::key, List.of())
-                    .carriedBy((row, here, into) -> row);
+                    .restoredBy((row, here, into) -> row);
 
     private ReplicatedAclTable() {}
 
@@ -155,7 +155,11 @@ public final class ReplicatedAclTable {
                 return false;
             }
             boolean nameConflicts =
-                    local.table(table).group(table.groupings().getFirst(), name).values().stream()
+                    local
+                            .table(table)
+                            .group(table.secondaryIndexes().getFirst(), name)
+                            .values()
+                            .stream()
                             .map(table.key())
                             .anyMatch(other -> !other.equals(id) && isLocal(local, table, other));
             boolean idConflicts =

@@ -19,7 +19,7 @@ public final class AutopilotTable {
 
     public static final TableDef<AutopilotConfig> CONFIG =
             TableDef.of("autopilot-config", AutopilotConfig.class, config -> KEY, List.of())
-                    .carriedBy((row, here, into) -> row.withIndexes(into.index(), into.index()));
+                    .restoredBy((row, here, into) -> row.withIndexes(into.index(), into.index()));
 
     private AutopilotTable() {}
 

@@ -25,7 +25,7 @@ public final class CatalogTable {
 
     public static final TableDef<Node> NODES =
             TableDef.of("nodes", Node.class, node -> Keys.fold(node.node()), List.of(BY_ID))
-                    .carriedBy(
+                    .restoredBy(
                             (node, current, offset) ->
                                     node.withIndexes(node.createIndex(), offset.index()),
                             IndexKeys.NODES);
@@ -35,7 +35,7 @@ public final class CatalogTable {
 
     public static final TableDef<Instance> INSTANCES =
             TableDef.of("services", Instance.class, Instance::key, List.of(BY_NAME))
-                    .carriedBy(
+                    .restoredBy(
                             (row, current, offset) ->
                                     new Instance(
                                             row.node(),
@@ -61,7 +61,7 @@ public final class CatalogTable {
                             HealthCheck.class,
                             check -> checkKey(check.node(), check.checkId()),
                             List.of(BY_INSTANCE, BY_SERVICE))
-                    .carriedBy(
+                    .restoredBy(
                             (check, current, offset) ->
                                     check.with(c -> c.modifyIndex = offset.index()),
                             IndexKeys.CHECKS);

@@ -145,7 +145,7 @@ public final class Fsm implements StateMachine {
                         CascadingDeletes::apply);
         try {
             op.apply(tx);
-            tx.settle();
+            tx.applyCascades();
             return tx.after();
         } catch (ApiException rejected) {
             return before;
@@ -155,7 +155,7 @@ public final class Fsm implements StateMachine {
     private Object applyCommand(Tx tx, byte[] command) {
         try {
             Object result = CommandCodec.op(command).apply(tx);
-            tx.settle();
+            tx.applyCascades();
             return result;
         } catch (ApiException rejection) {
             tx.undo();
@@ -245,7 +245,7 @@ public final class Fsm implements StateMachine {
         if (heap.checkExceeds(heap.max() / 16 * 7)) {
             // The heap cannot hold both states. Queries are not served from the empty state.
             stateReplaced.run();
-            store.forget();
+            store.discard();
         }
         var watched =
                 new BufferedInputStream(in, 1 << 16) {

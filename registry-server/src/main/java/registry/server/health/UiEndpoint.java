@@ -228,7 +228,7 @@ public final class UiEndpoint {
                 watches, state -> Indexes.of(state).last(), (state, _) -> Indexes.of(state));
     }
 
-    private static ReadPlan query(ReadPlan.ForCaller query) {
+    private static ReadPlan query(ReadPlan.Query query) {
         return ReadPlan.of(
                 CATALOG_KEYS,
                 state -> CATALOG_KEYS.stream().mapToLong(state::index).max().orElse(0),

@@ -24,11 +24,11 @@ public final class KvTable {
     public static final TableDef<KvPair> PAIRS =
             TableDef.of("kvs", KvPair.class, KvPair::key, List.of(BY_SESSION))
                     .orderedBy(Keys.BYTES)
-                    .carriedBy(KvTable::restorePair, "kvs");
+                    .restoredBy(KvTable::restorePair, "kvs");
 
     public static final TableDef<Tombstone> TOMBSTONES =
             TableDef.of("tombstones", Tombstone.class, Tombstone::key, List.of())
-                    .carriedBy(
+                    .restoredBy(
                             (tombstone, current, offset) ->
                                     new Tombstone(
                                             tombstone.key(),
@@ -44,7 +44,7 @@ public final class KvTable {
 
     public static final TableDef<LockDelay> DELAYS =
             TableDef.of("lock-delays", LockDelay.class, LockDelay::key, List.of(BY_PHASE))
-                    .carriedBy(KvTable::restoreDelay);
+                    .restoredBy(KvTable::restoreDelay);
 
     private KvTable() {}
 

@@ -338,7 +338,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         });
     }
 
-    private static ReadPlan nonBlocking(ReadPlan.ForCaller query) {
+    private static ReadPlan nonBlocking(ReadPlan.Query query) {
         return ReadPlan.of(List.of(), state -> 1, query).uncached();
     }
 

@@ -40,7 +40,7 @@ public final class QueryTable {
                             PreparedQuery.class,
                             PreparedQuery::id,
                             List.of(BY_NAME, BY_PREFIX, BY_SESSION))
-                    .carriedBy(
+                    .restoredBy(
                             (query, current, offset) ->
                                     query.withIndexes(query.createIndex(), offset.index()),
                             "prepared-queries");

@@ -51,33 +51,33 @@ import registry.server.state.StateWatches;
  */
 public final class BlockingQueries implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BlockingQueries.class);
-    private static final long CACHED_BYTES = 16L << 20;
+    private static final long CACHE_SIZE_BYTES = 16L << 20;
 
     /** The number of queries that are woken before yielding to other threads. */
-    private static final int BATCH = 64;
+    private static final int WAKE_BATCH_SIZE = 64;
 
     /**
      * The maximum size of a cached response. Larger responses are generated for each client as it
      * reads them.
      */
-    private static final int MAX_SHARED = 1 << 20;
+    private static final int MAX_CACHED_RESPONSE_BYTES = 1 << 20;
 
     /**
      * The maximum size of an uncached response that is buffered. It is small because hundreds of
      * them may be waiting to be sent.
      */
-    private static final int MAX_ALONE = 64 << 10;
+    private static final int MAX_UNCACHED_RESPONSE_BYTES = 64 << 10;
 
-    private static final int MAX_WHOLE = 32 << 20;
+    private static final int MAX_BUFFERED_RESPONSE_BYTES = 32 << 20;
 
     /** The maximum wait time for a query whose index is ahead of the leader's. */
-    private static final Duration FOREIGN_INDEX = Duration.ofSeconds(2);
+    private static final Duration FUTURE_INDEX_TIMEOUT = Duration.ofSeconds(2);
 
     private final StateStore store;
     private final Consensus consensus;
-    private final Function<ServerRequest, ReadPlan> features;
+    private final Function<ServerRequest, ReadPlan> planner;
     private final ResponseCache cache;
-    private final Semaphore collecting = new Semaphore(1);
+    private final Semaphore bufferingPermit = new Semaphore(1);
     private final AclFilter access;
     private final AtomicInteger abandonCount = new AtomicInteger();
     private volatile boolean closed;
@@ -92,19 +92,19 @@ public final class BlockingQueries implements AutoCloseable {
     public BlockingQueries(
             StateStore store,
             Consensus consensus,
-            Function<ServerRequest, ReadPlan> features,
+            Function<ServerRequest, ReadPlan> planner,
             ResponseCache cache,
             AclFilter access) {
         this.cache = cache;
         this.access = access;
         this.store = store;
         this.consensus = consensus;
-        this.features = features;
+        this.planner = planner;
     }
 
     /** Creates a response cache. It must be cleared whenever a snapshot replaces the state. */
-    public static ResponseCache cache() {
-        return new ResponseCache(CACHED_BYTES);
+    public static ResponseCache newCache() {
+        return new ResponseCache(CACHE_SIZE_BYTES);
     }
 
     /**
@@ -118,7 +118,7 @@ public final class BlockingQueries implements AutoCloseable {
                     int woken = 0;
                     for (Thread waiter : waiters) {
                         LockSupport.unpark(waiter);
-                        if (++woken % BATCH == 0) {
+                        if (++woken % WAKE_BATCH_SIZE == 0) {
                             Thread.yield();
                         }
                     }
@@ -129,12 +129,12 @@ public final class BlockingQueries implements AutoCloseable {
     public ApiResponse read(ServerRequest request) throws InterruptedException {
         ReadPlan readPlan = plan(request);
         if (request.consistency() == Consistency.CONSISTENT) {
-            verify();
+            verifyLeadership();
         }
         if (request.minIndex() > 0 && !readPlan.watches().isEmpty()) {
             awaitChange(request, readPlan);
         }
-        return inOnePiece(request, reply(request, readPlan));
+        return bufferIfRequired(request, reply(request, readPlan));
     }
 
     /**
@@ -144,19 +144,19 @@ public final class BlockingQueries implements AutoCloseable {
      */
     private ReadPlan plan(ServerRequest request) {
         if (!hasFilter(request)) {
-            return features.apply(request);
+            return planner.apply(request);
         }
         ReadPlan validated =
                 ReadThrottle.run(
                         request,
                         throttle -> {
                             throttle.markExpensive();
-                            return features.apply(request);
+                            return planner.apply(request);
                         });
         return new ReadPlan(
                 validated.watches(),
                 validated.index(),
-                (state, caller) -> features.apply(request).answer().answer(state, caller),
+                (state, caller) -> planner.apply(request).query().evaluate(state, caller),
                 validated.cached());
     }
 
@@ -170,16 +170,16 @@ public final class BlockingQueries implements AutoCloseable {
             if (request.route().kind() != RpcRoute.Kind.QUERY
                     || request.minIndex() != 0
                     || request.consistency() == Consistency.CONSISTENT
-                    || !mayAnswer(request)
+                    || !canServe(request)
                     || !ServerRoute.queryOptions(request).isCheap(request)
-                            && !wasShort(request, access.caller(store.current(), request))) {
+                            && !wasSmall(request, access.caller(store.current(), request))) {
                 return null;
             }
             ApiResponse reply =
                     ReadThrottle.runIfCheap(throttle -> {
-                        var view = new View(request, features.apply(request), throttle);
-                        ApiResponse kept = view.kept();
-                        return view.known(kept == null ? view.made() : kept);
+                        var view = new View(request, planner.apply(request), throttle);
+                        ApiResponse cached = view.cachedResponse();
+                        return view.withQueryMeta(cached == null ? view.buildResponse() : cached);
                     });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
@@ -191,8 +191,8 @@ public final class BlockingQueries implements AutoCloseable {
      * Returns whether the request has no filter and its last cached response, at any index, was
      * small.
      */
-    private boolean wasShort(ServerRequest request, Authorizer caller) {
-        return !hasFilter(request) && cache.isShort(request, caller.rules());
+    private boolean wasSmall(ServerRequest request, Authorizer caller) {
+        return !hasFilter(request) && cache.isSmall(request, caller.rules());
     }
 
     private static boolean hasFilter(ServerRequest request) {
@@ -200,7 +200,7 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /** Waits until a quorum has confirmed that this server is the leader. */
-    private void verify() throws InterruptedException {
+    private void verifyLeadership() throws InterruptedException {
         try {
             consensus.readIndex().get();
         } catch (ExecutionException e) {
@@ -213,14 +213,14 @@ public final class BlockingQueries implements AutoCloseable {
      * elapses.
      */
     private void awaitChange(ServerRequest request, ReadPlan readPlan) throws InterruptedException {
-        Duration hold = request.maxWait();
-        long until = System.nanoTime() + (hold.isNegative() ? 0 : hold.toNanos());
+        Duration maxWait = request.maxWait();
+        long deadlineNanos = System.nanoTime() + (maxWait.isNegative() ? 0 : maxWait.toNanos());
         CompiledPolicy rules = CompiledPolicy.ALL;
-        if (mayAnswer(request)) {
+        if (canServe(request)) {
             State state = store.current();
             rules = access.caller(state, request).rules();
-            long changed = state.index(TokenResolver.SCOPE);
-            if (Long.compareUnsigned(changed, request.minIndex()) > 0) {
+            long aclIndex = state.index(TokenResolver.SCOPE);
+            if (Long.compareUnsigned(aclIndex, request.minIndex()) > 0) {
                 // ACLs have changed since the client's last response, so the result may differ.
                 return;
             }
@@ -228,7 +228,8 @@ public final class BlockingQueries implements AutoCloseable {
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
                 // No server reports an index above the leader's, so this one is from a previous
                 // cluster.
-                until = Math.min(until, System.nanoTime() + FOREIGN_INDEX.toNanos());
+                deadlineNanos =
+                        Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }
         }
         Thread parked = Thread.currentThread();
@@ -238,11 +239,11 @@ public final class BlockingQueries implements AutoCloseable {
         try {
             store.watches().register(watches, parked);
             while (!hasChanged(request, readPlan, rules)) {
-                long left = until - System.nanoTime();
-                if (left <= 0) {
+                long remainingNanos = deadlineNanos - System.nanoTime();
+                if (remainingNanos <= 0) {
                     return;
                 }
-                LockSupport.parkNanos(left);
+                LockSupport.parkNanos(remainingNanos);
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
                 }
@@ -263,7 +264,7 @@ public final class BlockingQueries implements AutoCloseable {
      * @param rules the caller's ACL rules when the query started
      */
     private boolean hasChanged(ServerRequest request, ReadPlan readPlan, CompiledPolicy rules) {
-        if (!mayAnswer(request)) {
+        if (!canServe(request)) {
             return true;
         }
         try {
@@ -303,7 +304,7 @@ public final class BlockingQueries implements AutoCloseable {
      * Returns whether the local state can serve the request. A restarted server has only its last
      * snapshot, whose age is unknown, so even stale reads require one catch-up with a leader.
      */
-    private boolean mayAnswer(ServerRequest request) {
+    private boolean canServe(ServerRequest request) {
         boolean canServeStale =
                 request.consistency() == Consistency.STALE
                         && store.current().index() > 0
@@ -314,7 +315,7 @@ public final class BlockingQueries implements AutoCloseable {
     /** Builds the response from the current state. */
     private ApiResponse reply(ServerRequest request, ReadPlan readPlan)
             throws InterruptedException {
-        if (!mayAnswer(request)) {
+        if (!canServe(request)) {
             throw ApiException.noLeader();
         }
         try {
@@ -322,7 +323,7 @@ public final class BlockingQueries implements AutoCloseable {
                     request,
                     throttle -> {
                         var view = new View(request, readPlan, throttle);
-                        return view.known(view.answer());
+                        return view.withQueryMeta(view.response());
                     });
         } catch (ApiException e) {
             if (Thread.interrupted()) {
@@ -370,86 +371,89 @@ public final class BlockingQueries implements AutoCloseable {
         }
 
         /** Returns the cached response, or builds a new one. */
-        ApiResponse answer() {
+        ApiResponse response() {
             if (!readPlan.cached()) {
-                return made();
+                return buildResponse();
             }
-            ApiResponse kept = kept();
-            if (kept != null) {
-                return kept;
+            ApiResponse cached = cachedResponse();
+            if (cached != null) {
+                return cached;
             }
-            if (!wasShort(request, caller)) {
+            if (!wasSmall(request, caller)) {
                 throttle.markExpensive();
             }
-            return made();
+            return buildResponse();
         }
 
         /**
          * Returns the cached response, or null. The body of a large response is regenerated while
          * it is written.
          */
-        @Nullable ApiResponse kept() {
-            ApiResponse kept = readPlan.cached() ? cache.get(request, caller.rules(), index) : null;
-            return kept == null || kept.content() == null
-                    ? kept
-                    : kept.withContent(out -> plain(rows()).writeTo(out));
+        @Nullable ApiResponse cachedResponse() {
+            ApiResponse cached =
+                    readPlan.cached() ? cache.get(request, caller.rules(), index) : null;
+            return cached == null || cached.content() == null
+                    ? cached
+                    : cached.withContent(out -> render(rows()).writeTo(out));
         }
 
-        private ApiResponse plain(State shown) {
-            return readPlan.answer(shown, caller, request);
+        private ApiResponse render(State visibleState) {
+            return readPlan.respond(visibleState, caller, request);
         }
 
-        ApiResponse made() {
-            State shown = rows();
-            int most = readPlan.cached() ? MAX_SHARED : MAX_ALONE;
-            ApiResponse made = plain(shown).buffered(most);
-            if (access.isFiltered(caller, request, shown != state && shown.hasHidden())) {
-                made = made.with(new ApiResponse.QueryMeta(true, 0, true, 0));
+        ApiResponse buildResponse() {
+            State visibleState = rows();
+            int maxBytes =
+                    readPlan.cached() ? MAX_CACHED_RESPONSE_BYTES : MAX_UNCACHED_RESPONSE_BYTES;
+            ApiResponse response = render(visibleState).buffered(maxBytes);
+            if (access.isFiltered(
+                    caller, request, visibleState != state && visibleState.hasHidden())) {
+                response = response.with(new ApiResponse.QueryMeta(true, 0, true, 0));
             }
             if (readPlan.cached()) {
-                cache.put(request, caller.rules(), index, made);
+                cache.put(request, caller.rules(), index, response);
             }
-            return made;
+            return response;
         }
 
         /**
          * Adds the query metadata: the index, whether a leader is known, and the time since the
          * last contact with it.
          */
-        ApiResponse known(ApiResponse answer) {
-            StreamingBody content = answer.content();
-            var known =
+        ApiResponse withQueryMeta(ApiResponse response) {
+            StreamingBody content = response.content();
+            var meta =
                     new ApiResponse.QueryMeta(
-                            answer.queryMeta().filtered(),
+                            response.queryMeta().filtered(),
                             // Include the ACL index, because a permission change can change the
                             // response.
                             Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
                             !consensus.leaderId().isEmpty(),
                             ageMillis);
             return content != null && request.streamed()
-                    ? answer.withContent(new ThrottledBody(store, content)).with(known)
-                    : answer.with(known);
+                    ? response.withContent(new ThrottledBody(store, content)).with(meta)
+                    : response.with(meta);
         }
     }
 
     /** Buffers a streamed response if the caller cannot consume a stream. */
-    private ApiResponse inOnePiece(ServerRequest request, ApiResponse reply)
+    private ApiResponse bufferIfRequired(ServerRequest request, ApiResponse reply)
             throws InterruptedException {
         if (reply.content() == null || request.streamed()) {
             return reply;
         }
-        collecting.acquire();
+        bufferingPermit.acquire();
         try {
-            ApiResponse whole = reply.buffered(MAX_WHOLE);
-            if (whole.content() != null) {
+            ApiResponse buffered = reply.buffered(MAX_BUFFERED_RESPONSE_BYTES);
+            if (buffered.content() != null) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
                         "The response exceeds 32 MB, the limit for a caller that does not "
                                 + "support streaming");
             }
-            return whole;
+            return buffered;
         } finally {
-            collecting.release();
+            bufferingPermit.release();
         }
     }
 }

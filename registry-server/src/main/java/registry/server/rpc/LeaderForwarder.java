@@ -36,8 +36,8 @@ import registry.rpc.transport.Transport;
  * </ul>
  */
 public final class LeaderForwarder extends RetryingServerClient {
-    private static final long MAX_PAUSE_MILLIS = 500;
-    private static final long CHECK_MILLIS = 200;
+    private static final long MAX_RECONNECT_DELAY_MILLIS = 500;
+    private static final long CHECK_INTERVAL_MILLIS = 200;
 
     /**
      * The number of consecutive checks that abort requests after a leader change. The later ones
@@ -52,7 +52,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     private final String nodeId;
     private final Datacenters datacenters;
     private final RpcRoute.Lookup routes;
-    private final RpcTarget here;
+    private final RpcTarget localTarget;
 
     /** The other voters and the leader, by RPC address. */
     private final Map<String, OtherServer> others = new ConcurrentHashMap<>();
@@ -67,7 +67,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     private volatile boolean hasOthers = true;
 
     // These fields are used only by checkServers.
-    private String seen = "";
+    private String lastLeader = "";
     private int checksToAbandon;
 
     /** The connection to another server. */
@@ -82,8 +82,9 @@ public final class LeaderForwarder extends RetryingServerClient {
         volatile boolean reportedCurrent;
 
         OtherServer(String address) {
-            InetSocketAddress at = IpAddresses.socketAddress(address);
-            PeerDialer dialer = transport.dial("", protocol, () -> at, MAX_PAUSE_MILLIS);
+            InetSocketAddress socketAddress = IpAddresses.socketAddress(address);
+            PeerDialer dialer =
+                    transport.dial("", protocol, () -> socketAddress, MAX_RECONNECT_DELAY_MILLIS);
             direct = new RemoteServer(address, dialer, true);
             relay = new RemoteServer(address, dialer, false);
         }
@@ -118,7 +119,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         this.local = local;
         this.transport = transport;
         this.self = address;
-        this.here = RpcTarget.local(local);
+        this.localTarget = RpcTarget.local(local);
         this.protocol = RpcProtocols.lanClient(nodeId, connection -> {});
         this.nodeId = nodeId;
         this.datacenters = datacenters;
@@ -127,7 +128,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    protected long checkServers(boolean quiet) {
+    protected long checkServers(boolean idle) {
         List<String> voters = local.peers();
         String leader = local.leader();
         hasOthers = voters.size() > 1;
@@ -140,9 +141,9 @@ public final class LeaderForwarder extends RetryingServerClient {
         } else {
             findSubstitute();
         }
-        return quiet && isCurrent && checksToAbandon == 0
+        return idle && isCurrent && checksToAbandon == 0
                 ? IDLE_CHECK_INTERVAL_MILLIS
-                : CHECK_MILLIS;
+                : CHECK_INTERVAL_MILLIS;
     }
 
     /**
@@ -168,8 +169,8 @@ public final class LeaderForwarder extends RetryingServerClient {
      * leader may be frozen.
      */
     private void abandonFormerLeaders(String leader) {
-        if (!leader.equals(seen)) {
-            seen = leader;
+        if (!leader.equals(lastLeader)) {
+            lastLeader = leader;
             checksToAbandon = ABANDON_CHECKS;
         }
         if (checksToAbandon > 0 && !leader.isEmpty()) {
@@ -210,9 +211,9 @@ public final class LeaderForwarder extends RetryingServerClient {
      *
      * @param self supplies this server's entry in their WAN member lists
      */
-    public Protocol farService(String datacenter, Supplier<Member> self) {
+    public Protocol wanService(String datacenter, Supplier<Member> self) {
         return new RpcServer(local, this, self::get, Datacenters.NONE, routes)
-                .farService(datacenter);
+                .wanService(datacenter);
     }
 
     @Override
@@ -249,22 +250,22 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    protected RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
+    protected RpcTarget selectServer(boolean allowStale, @Nullable RpcTarget lastFailed) {
         OtherServer current = substitute;
-        if (stale && current != null && current.direct != failed) {
+        if (allowStale && current != null && current.direct != lastFailed) {
             return current.direct;
         }
         String leader = local.leader();
-        if ((stale && failed != here) || leader.equals(self)) {
-            return here;
+        if ((allowStale && lastFailed != localTarget) || leader.equals(self)) {
+            return localTarget;
         }
         if (leader.isEmpty()) {
-            return anyRelay().orElse(here);
+            return anyRelay().orElse(localTarget);
         }
         // The first attempt always goes to the leader. A relayed request gets only one attempt, so
         // servers that cannot reach the leader do not relay it in a loop.
         RemoteServer direct = others.computeIfAbsent(leader, OtherServer::new).direct;
-        return direct == failed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
+        return direct == lastFailed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
     }
 
     /** Returns a random connected server, which may be able to reach the leader. */
@@ -280,16 +281,17 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    public ApiResponse call(ServerRequest request, int holdMillis) throws InterruptedException {
+    public ApiResponse call(ServerRequest request, int leaderWaitMillis)
+            throws InterruptedException {
         if (!request.datacenter().isEmpty()) {
-            RetryingServerClient there = datacenters.in(request.datacenter());
-            return there.call(request.in(""), holdMillis);
+            RetryingServerClient remote = datacenters.in(request.datacenter());
+            return remote.call(request.in(""), leaderWaitMillis);
         }
         // A request with no leader wait may have been forwarded by a server that has lost the
         // leader. Handle it locally to avoid a forwarding loop.
-        return holdMillis == 0 && local.leader().isEmpty()
+        return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
-                : super.call(request, holdMillis);
+                : super.call(request, leaderWaitMillis);
     }
 
     @Override

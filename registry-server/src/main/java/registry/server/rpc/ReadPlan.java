@@ -24,13 +24,13 @@ import registry.server.state.State;
  * @param cached whether the response may be cached
  */
 public record ReadPlan(
-        List<String> watches, ToLongFunction<State> index, ForCaller answer, boolean cached) {
+        List<String> watches, ToLongFunction<State> index, Query query, boolean cached) {
     /**
      * A function that computes the result for one caller: either a value to send as JSON, or an
      * {@link ApiResponse}. {@link BlockingQueries} adds the query metadata.
      */
     @FunctionalInterface
-    public interface ForCaller {
+    public interface Query {
         /**
          * Computes the result.
          *
@@ -38,21 +38,21 @@ public record ReadPlan(
          *     unfiltered
          * @param caller needed only for permission checks beyond that filtering
          */
-        @Nullable Object answer(State state, Authorizer caller);
+        @Nullable Object evaluate(State state, Authorizer caller);
     }
 
     /** Returns a cached read that watches one scope and reports its index. */
-    public static ReadPlan of(String scope, ForCaller answer) {
-        return of(List.of(scope), state -> state.index(scope), answer);
+    public static ReadPlan of(String scope, Query query) {
+        return of(List.of(scope), state -> state.index(scope), query);
     }
 
-    public static ReadPlan of(List<String> watches, ToLongFunction<State> index, ForCaller answer) {
-        return new ReadPlan(watches, index, answer, true);
+    public static ReadPlan of(List<String> watches, ToLongFunction<State> index, Query query) {
+        return new ReadPlan(watches, index, query, true);
     }
 
     /** Returns a read that never blocks and is never cached. */
-    public static ReadPlan now(ForCaller answer) {
-        return of(List.of(), State::index, answer).uncached();
+    public static ReadPlan now(Query query) {
+        return of(List.of(), State::index, query).uncached();
     }
 
     /**
@@ -60,17 +60,17 @@ public record ReadPlan(
      * change while its index does not.
      */
     public ReadPlan uncached() {
-        return new ReadPlan(watches, index, answer, false);
+        return new ReadPlan(watches, index, query, false);
     }
 
     long index(State state) {
         return index.applyAsLong(state);
     }
 
-    ApiResponse answer(State state, Authorizer caller, ServerRequest request) {
-        Object value = answer.answer(state, caller);
-        return value instanceof ApiResponse made
-                ? made
+    ApiResponse respond(State state, Authorizer caller, ServerRequest request) {
+        Object value = query.evaluate(state, caller);
+        return value instanceof ApiResponse response
+                ? response
                 : ApiResponse.json(ByteArrays.NONE)
                         .withContent(out -> request.writeJson(value, out));
     }

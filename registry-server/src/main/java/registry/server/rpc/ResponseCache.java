@@ -19,16 +19,16 @@ public final class ResponseCache {
     private record Key(
             RpcRoute route, String name, Map<String, List<String>> params, CompiledPolicy rules) {}
 
-    private record Entry(long index, ApiResponse answer) {}
+    private record Entry(long index, ApiResponse response) {}
 
     /** The maximum size of a small response, which holds about a hundred instances or keys. */
-    private static final int SHORT = 64 << 10;
+    private static final int MAX_SMALL_BYTES = 64 << 10;
 
     /**
      * The placeholder for the body of a large response. Caching the real body would retain the
      * state that it reads.
      */
-    private static final StreamingBody LARGE =
+    private static final StreamingBody LARGE_BODY_PLACEHOLDER =
             out -> {
                 throw new IllegalStateException("the body of a large response is not cached");
             };
@@ -43,24 +43,27 @@ public final class ResponseCache {
 
     @Nullable ApiResponse get(ServerRequest request, CompiledPolicy rules, long index) {
         Entry entry = entries.get(key(request, rules));
-        return entry == null || entry.index != index ? null : entry.answer;
+        return entry == null || entry.index != index ? null : entry.response;
     }
 
-    void put(ServerRequest request, CompiledPolicy rules, long index, ApiResponse answer) {
-        long bytes = request.heapBytes() + answer.body().length;
+    void put(ServerRequest request, CompiledPolicy rules, long index, ApiResponse response) {
+        long bytes = request.heapBytes() + response.body().length;
         // The body is not part of the key, so a query with a body is never cached.
         if (bytes <= maxEntryBytes && !request.route().has(RouteFlag.QUERY_BODY)) {
-            ApiResponse cached = answer.content() == null ? answer : answer.withContent(LARGE);
+            ApiResponse cached =
+                    response.content() == null
+                            ? response
+                            : response.withContent(LARGE_BODY_PLACEHOLDER);
             entries.put(key(request, rules), new Entry(index, cached), bytes);
         }
     }
 
     /** Returns whether the last cached response to a request, at any index, was small. */
-    boolean isShort(ServerRequest request, CompiledPolicy rules) {
+    boolean isSmall(ServerRequest request, CompiledPolicy rules) {
         Entry entry = entries.get(key(request, rules));
         return entry != null
-                && entry.answer.content() == null
-                && entry.answer.body().length <= SHORT;
+                && entry.response.content() == null
+                && entry.response.body().length <= MAX_SMALL_BYTES;
     }
 
     public void clear() {

@@ -39,7 +39,7 @@ public final class RpcServer implements PeerConnection.Handler {
 
     private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
 
-    private static final int MAX_CALLS = 4096;
+    private static final int MAX_PENDING_WRITES = 4096;
 
     private static final Executor WRITE_THREADS =
             task -> Thread.ofVirtual().name("rpc-call").start(task);
@@ -47,14 +47,14 @@ public final class RpcServer implements PeerConnection.Handler {
             task -> Thread.ofVirtual().name("rpc-read").start(task);
 
     /** The body size above which a response is sent in chunks, if the caller supports streaming. */
-    private static final int MAX_WHOLE = 32 << 10;
+    private static final int MAX_INLINE_BODY_BYTES = 32 << 10;
 
     private final ServerClient local;
     private final RetryingServerClient router;
     private final Supplier<@Nullable Member> self;
     private final Datacenters datacenters;
     private final RpcRoute.Lookup routes;
-    private final Semaphore calls = new Semaphore(MAX_CALLS);
+    private final Semaphore writePermits = new Semaphore(MAX_PENDING_WRITES);
 
     /** The reads in progress, by connection and by the caller's attempt ID. */
     private final Map<PeerConnection, Map<Long, RemoteRead>> reads = new ConcurrentHashMap<>();
@@ -85,7 +85,7 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     /** Returns the RPC service for the servers of other datacenters. */
-    Protocol farService(String datacenter) {
+    Protocol wanService(String datacenter) {
         return RpcProtocols.wanServer(datacenter, this);
     }
 
@@ -103,7 +103,7 @@ public final class RpcServer implements PeerConnection.Handler {
     public void closed(PeerConnection peerConnection) {
         Map<Long, RemoteRead> running = reads.remove(peerConnection);
         if (running != null) {
-            running.values().forEach(RemoteRead::drop);
+            running.values().forEach(RemoteRead::cancel);
         }
     }
 
@@ -111,11 +111,11 @@ public final class RpcServer implements PeerConnection.Handler {
     public void request(PeerConnection.Request request) {
         try {
             switch (request.type()) {
-                case RpcCodec.FETCH_CHUNK -> piece(request);
+                case RpcCodec.FETCH_CHUNK -> fetchChunk(request);
                 case RpcCodec.CANCEL -> {
                     RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
                     if (read != null) {
-                        read.drop();
+                        read.cancel();
                     }
                     request.reply(new byte[0]);
                 }
@@ -129,7 +129,7 @@ public final class RpcServer implements PeerConnection.Handler {
                                                 datacenters.names(),
                                                 self.get())));
                 case RpcCodec.REQUEST ->
-                        ask(request, RpcCodec.RpcRequest.of(request.body(), routes));
+                        dispatch(request, RpcCodec.RpcRequest.of(request.body(), routes));
                 default -> throw ApiException.badRequest("rpc: unknown request type");
             }
         } catch (RpcCodec.MalformedFrameException | BufferUnderflowException e) {
@@ -139,24 +139,24 @@ public final class RpcServer implements PeerConnection.Handler {
         }
     }
 
-    private void ask(PeerConnection.Request request, RpcCodec.RpcRequest ask) {
+    private void dispatch(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
         // A forwarded request bypasses routing, so only servers may set this flag.
-        if (ask.forwarded() && !request.connection().isFromServer()) {
+        if (frame.forwarded() && !request.connection().isFromServer()) {
             throw ApiException.badRequest("rpc: only servers may forward requests");
         }
-        if (!ask.request().datacenter().isEmpty()) {
+        if (!frame.request().datacenter().isEmpty()) {
             // This throws if the request cannot be forwarded to that datacenter.
-            datacenters.in(ask.request().datacenter());
+            datacenters.in(frame.request().datacenter());
         }
-        if (ask.request().isWrite()) {
-            write(request, ask);
+        if (frame.request().isWrite()) {
+            write(request, frame);
         } else {
-            read(request, ask);
+            read(request, frame);
         }
     }
 
     /** Runs a task and returns its encoded response, or its encoded error. */
-    private static byte[] answer(String method, Callable<byte[]> task) {
+    private static byte[] encodeResult(String method, Callable<byte[]> task) {
         try {
             return task.call();
         } catch (ApiException e) {
@@ -171,52 +171,58 @@ public final class RpcServer implements PeerConnection.Handler {
         }
     }
 
-    private void write(PeerConnection.Request request, RpcCodec.RpcRequest ask) {
-        if (!calls.tryAcquire()) {
+    private void write(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
+        if (!writePermits.tryAcquire()) {
             throw new ApiException(
                     ApiException.Kind.OVERLOADED, "too many writes are waiting, try again later");
         }
-        ServerRequest wanted = withAgent(request, ask);
+        ServerRequest serverRequest = withAgent(request, frame);
         FairScheduler.REQUESTS.execute(
-                wanted.client(),
+                serverRequest.client(),
                 WRITE_THREADS,
                 () -> {
                     try {
                         // The caller may have disconnected while this process was paused.
                         if (request.connection().isOpen()) {
-                            request.reply(answer(wanted.route().name(), () -> apply(ask, wanted)));
+                            request.reply(
+                                    encodeResult(
+                                            serverRequest.route().name(),
+                                            () -> apply(frame, serverRequest)));
                         }
                     } finally {
-                        calls.release();
+                        writePermits.release();
                     }
                 });
     }
 
     /** Prefixes the request's client with the agent that sent it, unless a server already has. */
     private static ServerRequest withAgent(
-            PeerConnection.Request request, RpcCodec.RpcRequest ask) {
-        ServerRequest sent = ask.request();
-        return ask.forwarded()
+            PeerConnection.Request request, RpcCodec.RpcRequest frame) {
+        ServerRequest sent = frame.request();
+        return frame.forwarded()
                 ? sent
                 : sent.withClient(
                         request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
     }
 
-    private byte[] apply(RpcCodec.RpcRequest ask, ServerRequest wanted)
+    private byte[] apply(RpcCodec.RpcRequest frame, ServerRequest serverRequest)
             throws InterruptedException {
-        return RpcCodec.encodeResponse(WriteContext.as(ask.write(), () -> reply(ask, wanted)));
+        return RpcCodec.encodeResponse(
+                WriteContext.as(frame.write(), () -> reply(frame, serverRequest)));
     }
 
     /** Handles a forwarded request locally, and routes any other request. */
-    private ApiResponse reply(RpcCodec.RpcRequest ask, ServerRequest wanted)
+    private ApiResponse reply(RpcCodec.RpcRequest frame, ServerRequest serverRequest)
             throws InterruptedException {
-        return ask.forwarded() ? local.call(wanted) : router.call(wanted, ask.leaderWaitMillis());
+        return frame.forwarded()
+                ? local.call(serverRequest)
+                : router.call(serverRequest, frame.leaderWaitMillis());
     }
 
     private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
-        ApiResponse now = (frame.forwarded() ? local : router).tryQuery(frame.request());
-        if (now != null && content(now, frame.request()) == null) {
-            request.reply(RpcCodec.encodeResponse(now));
+        ApiResponse immediate = (frame.forwarded() ? local : router).tryQuery(frame.request());
+        if (immediate != null && content(immediate, frame.request()) == null) {
+            request.reply(RpcCodec.encodeResponse(immediate));
             return;
         }
         Map<Long, RemoteRead> running = reads.get(request.connection());
@@ -231,9 +237,9 @@ public final class RpcServer implements PeerConnection.Handler {
         }
         var read = new RemoteRead(request, frame, running, permit);
         running.put(frame.id(), read);
-        FairScheduler.REQUESTS.execute(read.wanted.client(), READ_THREADS, read);
+        FairScheduler.REQUESTS.execute(read.serverRequest.client(), READ_THREADS, read);
         if (!request.connection().isOpen()) {
-            read.drop();
+            read.cancel();
         }
     }
 
@@ -242,19 +248,22 @@ public final class RpcServer implements PeerConnection.Handler {
         return running == null ? null : running.get(id);
     }
 
-    private void piece(PeerConnection.Request request) throws RpcCodec.MalformedFrameException {
+    private void fetchChunk(PeerConnection.Request request)
+            throws RpcCodec.MalformedFrameException {
         RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
         if (read == null) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL, "rpc: no streamed response with this ID");
         }
-        Thread.ofVirtual().name("rpc-chunk").start(() -> request.reply(read.piece()));
+        Thread.ofVirtual().name("rpc-chunk").start(() -> request.reply(read.nextChunk()));
     }
 
     /** Returns the body to send in chunks, or null if the response is sent in one frame. */
-    private static @Nullable StreamingBody content(ApiResponse reply, ServerRequest wanted) {
+    private static @Nullable StreamingBody content(ApiResponse reply, ServerRequest serverRequest) {
         byte[] body = reply.body();
-        return reply.content() == null && wanted.streamed() && body.length > MAX_WHOLE
+        return reply.content() == null
+                        && serverRequest.streamed()
+                        && body.length > MAX_INLINE_BODY_BYTES
                 ? out -> out.write(body)
                 : reply.content();
     }
@@ -266,11 +275,11 @@ public final class RpcServer implements PeerConnection.Handler {
     private final class RemoteRead implements Runnable {
         private final PeerConnection.Request request;
         private final long id;
-        private final ServerRequest wanted;
+        private final ServerRequest serverRequest;
         private final Map<Long, RemoteRead> running;
         private final ClientQuota.Permit permit;
 
-        private final ChunkWriter pieces = new ChunkWriter();
+        private final ChunkWriter chunks = new ChunkWriter();
 
         // Each is interrupted when it is cancelled, but not any more when it has ended.
         private final FutureTask<ApiResponse> reading;
@@ -292,8 +301,8 @@ public final class RpcServer implements PeerConnection.Handler {
             this.permit = permit;
             this.id = frame.id();
             this.running = running;
-            wanted = withAgent(request, frame);
-            reading = new FutureTask<>(() -> reply(frame, wanted));
+            serverRequest = withAgent(request, frame);
+            reading = new FutureTask<>(() -> reply(frame, serverRequest));
         }
 
         @Override
@@ -303,22 +312,22 @@ public final class RpcServer implements PeerConnection.Handler {
             // connection.
             Thread.interrupted();
             if (!reading.isCancelled()) {
-                request.reply(answer(wanted.route().name(), this::begin));
+                request.reply(encodeResult(serverRequest.route().name(), this::firstFrame));
             }
             writing.run();
             end();
         }
 
         /** Returns the encoded response, or only its header if the body is fetched in chunks. */
-        private byte[] begin() throws ExecutionException, InterruptedException {
+        private byte[] firstFrame() throws ExecutionException, InterruptedException {
             ApiResponse reply = reading.get();
-            content = content(reply, wanted);
+            content = content(reply, serverRequest);
             return RpcCodec.encodeResponse(content == null ? reply : reply.withContent(content));
         }
 
         private void write() {
             if (content != null) {
-                pieces.write(request.connection().address(), content);
+                chunks.write(request.connection().address(), content);
             }
         }
 
@@ -327,11 +336,11 @@ public final class RpcServer implements PeerConnection.Handler {
             permit.close();
         }
 
-        byte[] piece() {
-            return answer(wanted.route().name(), () -> RpcCodec.chunk(pieces.read()));
+        byte[] nextChunk() {
+            return encodeResult(serverRequest.route().name(), () -> RpcCodec.chunk(chunks.read()));
         }
 
-        void drop() {
+        void cancel() {
             reading.cancel(true);
             writing.cancel(true);
             end();

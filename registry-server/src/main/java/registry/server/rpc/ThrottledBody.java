@@ -18,58 +18,58 @@ import registry.server.state.StateStore;
  * When those rows exceed an eighth of the heap, the writing thread is interrupted.
  */
 public final class ThrottledBody implements StreamingBody {
-    private static final Semaphore CPUS =
+    private static final Semaphore CPU_PERMITS =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
     private static final int CHUNK_BYTES = 32 << 10;
-    private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final StateStore store;
     private final StreamingBody content;
-    private final long mostReplaced;
+    private final long maxReplacedBytes;
 
     public ThrottledBody(StateStore store, StreamingBody content) {
         this.store = store;
         this.content = content;
-        this.mostReplaced = store.replacedBytes() + Runtime.getRuntime().maxMemory() / 8;
+        this.maxReplacedBytes = store.replacedBytes() + Runtime.getRuntime().maxMemory() / 8;
     }
 
     @Override
     public void writeTo(OutputStream out) throws IOException {
         Thread writer = Thread.currentThread();
         Thread guard = Thread.ofVirtual().name("state-age").start(() -> watch(writer));
-        CPUS.acquireUninterruptibly();
+        CPU_PERMITS.acquireUninterruptibly();
         try {
-            var chunks = new BufferedOutputStream(new Chunks(out), CHUNK_BYTES);
+            var chunks = new BufferedOutputStream(new PermitReleasingStream(out), CHUNK_BYTES);
             content.writeTo(chunks);
             chunks.flush();
         } finally {
-            CPUS.release();
+            CPU_PERMITS.release();
             guard.interrupt();
         }
     }
 
     private void watch(Thread writer) {
         while (!Thread.interrupted()) {
-            if (store.replacedBytes() > mostReplaced) {
+            if (store.replacedBytes() > maxReplacedBytes) {
                 writer.interrupt();
             }
-            LockSupport.parkNanos(LOOK_NANOS);
+            LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
         }
     }
 
     /** A stream that releases the CPU permit while a write blocks on the client. */
-    private static final class Chunks extends FilterOutputStream {
-        Chunks(OutputStream out) {
+    private static final class PermitReleasingStream extends FilterOutputStream {
+        PermitReleasingStream(OutputStream out) {
             super(out);
         }
 
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
-            CPUS.release();
+            CPU_PERMITS.release();
             try {
                 out.write(bytes, from, length);
             } finally {
-                CPUS.acquireUninterruptibly();
+                CPU_PERMITS.acquireUninterruptibly();
             }
         }
 

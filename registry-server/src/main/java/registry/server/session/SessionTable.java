@@ -17,7 +17,7 @@ public final class SessionTable {
 
     public static final TableDef<SessionRow> SESSIONS =
             TableDef.of("sessions", SessionRow.class, row -> row.session().id(), List.of(BY_NODE))
-                    .carriedBy(
+                    .restoredBy(
                             (row, current, offset) ->
                                     new SessionRow(
                                             row.session()

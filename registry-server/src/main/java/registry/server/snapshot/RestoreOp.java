@@ -64,12 +64,12 @@ public sealed interface RestoreOp extends Op<Boolean> {
 
         @Override
         public Boolean apply(Tx tx) {
-            int come = tx.table(RestoreTable.PARTS).below(restore + "/").size();
-            if (come != parts) {
+            int staged = tx.table(RestoreTable.PARTS).below(restore + "/").size();
+            if (staged != parts) {
                 throw ApiException.rejected(
                         "failed to restore: the upload timed out or was superseded by another "
                                 + "restore: only %d of %d parts are staged",
-                        come, parts);
+                        staged, parts);
             }
             InputStream archive = RestoreTable.archive(tx, restore);
             RestoreTable.drop(tx, restore);

@@ -24,10 +24,10 @@ public final class RestoreTable {
             TableDef.of("restore-parts", RestoreChunk.class, RestoreChunk::key, List.of());
 
     /** The time without a new chunk after which a restore is considered abandoned. */
-    private static final long PATIENCE_MILLIS = 60_000;
+    private static final long UPLOAD_TIMEOUT_MILLIS = 60_000;
 
     /** The estimated memory of a row in addition to its content. */
-    private static final long ROW_BYTES = 250;
+    private static final long ROW_OVERHEAD_BYTES = 250;
 
     private RestoreTable() {}
 
@@ -36,7 +36,7 @@ public final class RestoreTable {
      */
     public static @Nullable String abandoned(StateView state, long time) {
         RestoreChunk last = last(state);
-        return last != null && last.time() + PATIENCE_MILLIS <= time ? last.restore() : null;
+        return last != null && last.time() + UPLOAD_TIMEOUT_MILLIS <= time ? last.restore() : null;
     }
 
     static @Nullable RestoreChunk last(StateView state) {
@@ -59,7 +59,7 @@ public final class RestoreTable {
     public static long heapBytes(StateView state, String restore) {
         try {
             return SnapshotArchive.inspect(archive(state, restore)).tables().stream()
-                    .mapToLong(table -> table.bytes() + ROW_BYTES * table.rows())
+                    .mapToLong(table -> table.bytes() + ROW_OVERHEAD_BYTES * table.rows())
                     .sum();
         } catch (IOException e) {
             // The restore itself reports this error.

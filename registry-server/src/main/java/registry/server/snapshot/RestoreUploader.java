@@ -16,7 +16,7 @@ public final class RestoreUploader {
     private static final Logger log = LoggerFactory.getLogger(RestoreUploader.class);
 
     /** The chunk size. Base64 encoding adds a third, which keeps a log entry below 1 MB. */
-    private static final int PIECE_BYTES = 512 << 10;
+    private static final int CHUNK_BYTES = 512 << 10;
 
     private final ServerClient servers;
     private final String id = UUID.randomUUID().toString();
@@ -37,17 +37,17 @@ public final class RestoreUploader {
         try {
             int parts = 0;
             while (true) {
-                byte[] piece = archive.readNBytes(PIECE_BYTES);
-                if (piece.length == 0) {
+                byte[] chunk = archive.readNBytes(CHUNK_BYTES);
+                if (chunk.length == 0) {
                     break;
                 }
-                servers.write(SnapshotEndpoint.STAGE, new RestoreOp.Stage(id, parts++, piece));
+                servers.write(SnapshotEndpoint.STAGE, new RestoreOp.Stage(id, parts++, chunk));
             }
             servers.write(SnapshotEndpoint.COMMIT, new RestoreOp.Commit(id, parts));
             done = true;
         } finally {
             if (!done) {
-                giveUp();
+                abort();
             }
         }
         log.info("state restored from a snapshot: restore={}", id);
@@ -67,7 +67,7 @@ public final class RestoreUploader {
      * Deletes the staged chunks on a best-effort basis. Otherwise the leader deletes them after a
      * timeout.
      */
-    private void giveUp() {
+    private void abort() {
         try {
             drop();
         } catch (ApiException e) {

@@ -40,9 +40,9 @@ public final class SnapshotArchive {
     public static final int VERSION = 1;
 
     private static final byte[] MAGIC = {'r', 'e', 'g', 'a', 'r', 'c', 'h', '\n'};
-    private static final int BUFFER = 1 << 16;
-    private static final int GZIP_HEADER = 10;
-    private static final int MAX_INFO = 1 << 16;
+    private static final int BUFFER_BYTES = 1 << 16;
+    private static final int GZIP_HEADER_BYTES = 10;
+    private static final int MAX_INFO_BYTES = 1 << 16;
 
     private SnapshotArchive() {}
 
@@ -54,11 +54,11 @@ public final class SnapshotArchive {
      * out}.
      */
     public static void write(
-            ArchiveInfo info, State state, List<TableDef<?>> known, OutputStream out)
+            ArchiveInfo info, State state, List<TableDef<?>> tables, OutputStream out)
             throws IOException {
         MessageDigest digest = Sha256.newDigest();
         var zipped =
-                new GZIPOutputStream(out, BUFFER) {
+                new GZIPOutputStream(out, BUFFER_BYTES) {
                     {
                         def.setLevel(Deflater.BEST_SPEED);
                     }
@@ -69,15 +69,15 @@ public final class SnapshotArchive {
         byte[] json = Json.write(info);
         data.writeInt(json.length);
         data.write(json);
-        carried(known).write(state, data);
+        restorableCodec(tables).write(state, data);
         data.flush();
         zipped.write(digest.digest());
         zipped.finish();
         out.flush();
     }
 
-    private static StateCodec carried(List<TableDef<?>> known) {
-        return new StateCodec(known.stream().filter(TableDef::isCarried).toList());
+    private static StateCodec restorableCodec(List<TableDef<?>> tables) {
+        return new StateCodec(tables.stream().filter(TableDef::isRestorable).toList());
     }
 
     /**
@@ -105,8 +105,8 @@ public final class SnapshotArchive {
      *
      * @throws IOException if the archive is invalid
      */
-    public static Saved read(InputStream archive, List<TableDef<?>> known) throws IOException {
-        return open(archive, (info, in) -> new Saved(info, carried(known).read(in)));
+    public static Saved read(InputStream archive, List<TableDef<?>> tables) throws IOException {
+        return open(archive, (info, in) -> new Saved(info, restorableCodec(tables).read(in)));
     }
 
     /**
@@ -123,24 +123,23 @@ public final class SnapshotArchive {
                 });
     }
 
-    private static <T> T open(
-            InputStream archive, IOBiFunction<ArchiveInfo, InputStream, T> reading)
+    private static <T> T open(InputStream archive, IOBiFunction<ArchiveInfo, InputStream, T> reader)
             throws IOException {
-        var raw = new BufferedInputStream(archive, BUFFER);
-        raw.mark(GZIP_HEADER);
-        byte[] head = raw.readNBytes(GZIP_HEADER);
-        if (head.length < GZIP_HEADER) {
+        var raw = new BufferedInputStream(archive, BUFFER_BYTES);
+        raw.mark(GZIP_HEADER_BYTES);
+        byte[] header = raw.readNBytes(GZIP_HEADER_BYTES);
+        if (header.length < GZIP_HEADER_BYTES) {
             throw new IOException("failed to decompress snapshot: unexpected EOF");
         }
-        if (head[0] != (byte) GZIPInputStream.GZIP_MAGIC) {
+        if (header[0] != (byte) GZIPInputStream.GZIP_MAGIC) {
             throw new IOException("failed to decompress snapshot: gzip: invalid header");
         }
         raw.reset();
-        try (var zipped = new GZIPInputStream(raw, BUFFER)) {
+        try (var zipped = new GZIPInputStream(raw, BUFFER_BYTES)) {
             MessageDigest digest = Sha256.newDigest();
-            var all = new BufferedInputStream(zipped, BUFFER);
+            var all = new BufferedInputStream(zipped, BUFFER_BYTES);
             var in = new DataInputStream(new DigestInputStream(all, digest));
-            T result = reading.apply(info(in), in);
+            T result = reader.apply(info(in), in);
             byte[] expected = all.readNBytes(digest.getDigestLength());
             if (!Arrays.equals(digest.digest(), expected)) {
                 throw new IOException("checksum mismatch");
@@ -172,7 +171,7 @@ public final class SnapshotArchive {
                     "unsupported format version " + version + ", expected " + VERSION);
         }
         int length = in.readInt();
-        if (length < 0 || length > MAX_INFO) {
+        if (length < 0 || length > MAX_INFO_BYTES) {
             throw new IOException("invalid metadata length: " + length + " bytes");
         }
         return Json.read(in.readNBytes(length), ArchiveInfo.class);

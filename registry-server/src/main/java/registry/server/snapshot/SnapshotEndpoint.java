@@ -32,12 +32,12 @@ public record SnapshotEndpoint(
      * The permission for all snapshot operations, because an archive contains the secrets of all
      * tokens.
      */
-    private static final Permission ALL = Permission.write(Resource.ACL, "");
+    private static final Permission ACL_WRITE = Permission.write(Resource.ACL, "");
 
     public static final ServerRoute<SnapshotEndpoint> SAVE =
             ServerRoute.unfilteredQuery(
                     "Snapshot.Save",
-                    ServerRoute.Check.needs(ALL),
+                    ServerRoute.Check.needs(ACL_WRITE),
                     (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state)));
 
     public static final ServerRoute<SnapshotEndpoint> STAGE =
@@ -78,16 +78,16 @@ public record SnapshotEndpoint(
                 "PUT",
                 name,
                 (endpoint, state, caller, request) -> {
-                    caller.require(ALL);
+                    caller.require(ACL_WRITE);
                     RestoreOp step = RequestBodyDecoder.readInternal(request.body(), type);
-                    return ApiResponse.json(request, endpoint.take(state, step));
+                    return ApiResponse.json(request, endpoint.proposeStep(state, step));
                 });
     }
 
     /**
      * Proposes one step of a restore. The first chunk of a new restore cancels any other restore.
      */
-    private boolean take(State state, RestoreOp step) {
+    private boolean proposeStep(State state, RestoreOp step) {
         RestoreChunk other = RestoreTable.last(state);
         if (step instanceof RestoreOp.Stage(String restore, int part, _)
                 && part == 0

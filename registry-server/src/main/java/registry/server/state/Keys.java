@@ -37,9 +37,9 @@ public final class Keys {
      *
      * @param errorPrefix the start of the message, such as "failed session lookup"
      */
-    public static void requireUuid(String id, String doing) {
+    public static void requireUuid(String id, String errorPrefix) {
         if (id.length() != UUID_LENGTH) {
-            throw ApiException.rejected(doing + ": index error: UUID must be 36 characters");
+            throw ApiException.rejected(errorPrefix + ": index error: UUID must be 36 characters");
         }
     }
 

@@ -100,7 +100,7 @@ public final class StateCodec {
         long index = in.readLong();
         long time = in.readLong();
         var read = new HashMap<TableDef<?>, Table<?>>();
-        for (int left = in.readInt(); left > 0; left--) {
+        for (int remaining = in.readInt(); remaining > 0; remaining--) {
             String name = in.readUTF();
             TableDef<?> def =
                     tables.stream()
@@ -110,7 +110,7 @@ public final class StateCodec {
             read.put(def, readTable(def, in));
         }
         SortedMap<String, Long> indexes = new TreeMap<>();
-        for (int left = in.readInt(); left > 0; left--) {
+        for (int remaining = in.readInt(); remaining > 0; remaining--) {
             indexes.put(new String(readBytes(in), StandardCharsets.UTF_8), in.readLong());
         }
         return new State(
@@ -124,12 +124,12 @@ public final class StateCodec {
 
     private static <R> Table<R> readTable(TableDef<R> def, DataInputStream in) throws IOException {
         var rows = new TreeMap<String, R>(def.order());
-        var shared = new HashMap<Object, Object>();
+        var interned = new HashMap<Object, Object>();
         try {
-            for (int left = in.readInt(); left > 0; left--) {
+            for (int remaining = in.readInt(); remaining > 0; remaining--) {
                 R row = Json.read(readBytes(in), def.type());
                 if (row instanceof HealthCheck check) {
-                    row = def.type().cast(shareServiceFields(check, shared));
+                    row = def.type().cast(shareServiceFields(check, interned));
                 }
                 rows.put(def.key().apply(row), row);
             }
@@ -179,12 +179,12 @@ public final class StateCodec {
     private static List<Size> skipTables(DataInputStream in) throws IOException {
         in.readNBytes(3 * Long.BYTES);
         var sizes = new ArrayList<Size>();
-        for (int left = in.readInt(); left > 0; left--) {
+        for (int remaining = in.readInt(); remaining > 0; remaining--) {
             String name = in.readUTF();
             int rows = in.readInt();
             sizes.add(new Size(name, rows, skipRows(in, rows)));
         }
-        for (int left = in.readInt(); left > 0; left--) {
+        for (int remaining = in.readInt(); remaining > 0; remaining--) {
             readBytes(in);
             in.readLong();
         }

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
  */
 public final class StateStore {
     /** The size that is counted when the whole state is replaced. It exceeds any heap. */
-    private static final long ALL = 1L << 40;
+    private static final long WHOLE_STATE_BYTES = 1L << 40;
 
     private final AtomicReference<State> current = new AtomicReference<>(State.empty());
     private final StateWatches stateWatches;
@@ -48,7 +48,7 @@ public final class StateStore {
      * called.
      */
     public void commit(Tx tx) {
-        replacedBytes += tx.isReplaced() ? ALL : tx.replacedBytes();
+        replacedBytes += tx.isReplaced() ? WHOLE_STATE_BYTES : tx.replacedBytes();
         current.set(tx.after());
         isReplaced |= tx.isReplaced();
         changed.addAll(tx.paths());
@@ -69,14 +69,14 @@ public final class StateStore {
      * Discards the state to free memory for a snapshot that is about to be loaded. Wakes no
      * queries.
      */
-    public void forget() {
-        replacedBytes += ALL;
+    public void discard() {
+        replacedBytes += WHOLE_STATE_BYTES;
         current.set(State.empty());
     }
 
     /** Replaces the whole state and wakes all queries. */
     public void replace(State state) {
-        replacedBytes += ALL;
+        replacedBytes += WHOLE_STATE_BYTES;
         current.set(state);
         stateWatches.wakeAll();
     }

@@ -54,7 +54,7 @@ public final class StateWatches {
 
     /** Wakes all queries that watch a prefix of one of the paths. */
     void fire(Collection<String> paths) {
-        for (Set<Thread> bucket : touched(paths)) {
+        for (Set<Thread> bucket : removeMatching(paths)) {
             wake.accept(bucket);
         }
     }
@@ -76,13 +76,13 @@ public final class StateWatches {
         return buckets.size();
     }
 
-    private synchronized List<Set<Thread>> touched(Collection<String> paths) {
-        List<Set<Thread>> touched = new ArrayList<>();
+    private synchronized List<Set<Thread>> removeMatching(Collection<String> paths) {
+        List<Set<Thread>> matching = new ArrayList<>();
         for (String path : paths) {
             String prefix = buckets.floorKey(path);
             while (prefix != null) {
                 if (path.startsWith(prefix)) {
-                    touched.add(buckets.remove(prefix));
+                    matching.add(buckets.remove(prefix));
                     prefix = buckets.lowerKey(prefix);
                 } else {
                     // Any other registered prefix of the path is no longer than the common prefix
@@ -91,6 +91,6 @@ public final class StateWatches {
                 }
             }
         }
-        return touched;
+        return matching;
     }
 }

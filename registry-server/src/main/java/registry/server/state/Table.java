@@ -25,11 +25,11 @@ public final class Table<R> {
     private final @Nullable Predicate<R> visible;
 
     /** Whether a read has skipped a hidden row. */
-    private volatile boolean hiding;
+    private volatile boolean skippedHiddenRow;
 
-    private record Largest(String prefix, long number) {}
+    private record CachedMax(String prefix, long number) {}
 
-    private volatile @Nullable Largest largest;
+    private volatile @Nullable CachedMax largest;
 
     private Table(
             TableDef<R> def,
@@ -43,31 +43,31 @@ public final class Table<R> {
     }
 
     /** Returns a view of this table that hides the rows that do not match {@code isVisible}. */
-    public Table<R> only(Predicate<R> shown) {
-        return new Table<>(def, rows, groups, shown);
+    public Table<R> filtered(Predicate<R> isVisible) {
+        return new Table<>(def, rows, groups, isVisible);
     }
 
     /** Returns whether a read of this view has skipped a hidden row. */
     boolean hasHidden() {
-        return hiding;
+        return skippedHiddenRow;
     }
 
     /** Returns whether a row is visible, and records it if not. */
-    private boolean checkShown(R row) {
+    private boolean checkVisible(R row) {
         if (visible == null || visible.test(row)) {
             return true;
         }
-        hiding = true;
+        skippedHiddenRow = true;
         return false;
     }
 
-    private PSortedMap<String, R> shown(PSortedMap<String, R> some) {
-        if (visible == null || some.values().stream().allMatch(this::checkShown)) {
-            return some;
+    private PSortedMap<String, R> visibleRows(PSortedMap<String, R> candidates) {
+        if (visible == null || candidates.values().stream().allMatch(this::checkVisible)) {
+            return candidates;
         }
         var shown = new TreeMap<String, R>(def.order());
-        some.forEach((key, row) -> {
-            if (checkShown(row)) {
+        candidates.forEach((key, row) -> {
+            if (checkVisible(row)) {
                 shown.put(key, row);
             }
         });
@@ -80,17 +80,17 @@ public final class Table<R> {
 
     static <R> Table<R> of(TableDef<R> def, SortedMap<String, R> rows) {
         List<PSortedMap<String, PSortedMap<String, R>>> groups = new ArrayList<>();
-        for (TableDef.SecondaryIndex<R> grouping : def.groupings()) {
-            groups.add(grouped(def, grouping, rows));
+        for (TableDef.SecondaryIndex<R> index : def.secondaryIndexes()) {
+            groups.add(grouped(def, index, rows));
         }
         return new Table<>(def, TreePMap.fromSortedMap(rows), List.copyOf(groups), null);
     }
 
     private static <R> PSortedMap<String, PSortedMap<String, R>> grouped(
-            TableDef<R> def, TableDef.SecondaryIndex<R> grouping, SortedMap<String, R> rows) {
+            TableDef<R> def, TableDef.SecondaryIndex<R> index, SortedMap<String, R> rows) {
         var groups = new TreeMap<String, TreeMap<String, R>>();
         rows.forEach((key, row) -> {
-            String group = grouping.key().apply(row);
+            String group = index.key().apply(row);
             if (group != null) {
                 groups.computeIfAbsent(group, first -> new TreeMap<>(def.order())).put(key, row);
             }
@@ -102,12 +102,12 @@ public final class Table<R> {
 
     public @Nullable R get(String key) {
         R row = rows.get(key);
-        return row == null || checkShown(row) ? row : null;
+        return row == null || checkVisible(row) ? row : null;
     }
 
     /** Returns all rows by primary key, in the table's order. */
     public PSortedMap<String, R> rows() {
-        return shown(rows);
+        return visibleRows(rows);
     }
 
     /**
@@ -131,7 +131,7 @@ public final class Table<R> {
                 return from.entrySet().stream()
                         .takeWhile(row -> row.getKey().startsWith(prefix))
                         .map(Map.Entry::getValue)
-                        .filter(Table.this::checkShown)
+                        .filter(Table.this::checkVisible)
                         .iterator();
             }
 
@@ -159,13 +159,13 @@ public final class Table<R> {
      * @param number must be the same function in every call
      */
     public long largest(String prefix, ToLongFunction<R> number) {
-        Largest last = largest;
+        CachedMax last = largest;
         if (last == null || !last.prefix.equals(prefix)) {
             long found = 0;
             for (R row : viewBelow(prefix)) {
                 found = Math.max(found, number.applyAsLong(row));
             }
-            last = new Largest(prefix, found);
+            last = new CachedMax(prefix, found);
             largest = last;
         }
         return last.number;
@@ -175,46 +175,46 @@ public final class Table<R> {
      * Returns the rows with one value of a secondary index, by primary key. The map is empty if
      * there are none.
      */
-    public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> grouping, String group) {
-        PSortedMap<String, R> members = all(grouping).get(group);
-        return members == null ? TreePMap.empty(def.order()) : shown(members);
+    public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> index, String group) {
+        PSortedMap<String, R> members = all(index).get(group);
+        return members == null ? TreePMap.empty(def.order()) : visibleRows(members);
     }
 
-    public PSortedMap<String, PSortedMap<String, R>> groups(TableDef.SecondaryIndex<R> grouping) {
-        PSortedMap<String, PSortedMap<String, R>> all = all(grouping);
+    public PSortedMap<String, PSortedMap<String, R>> groups(TableDef.SecondaryIndex<R> index) {
+        PSortedMap<String, PSortedMap<String, R>> all = all(index);
         if (visible == null) {
             return all;
         }
         var shown = new TreeMap<String, PSortedMap<String, R>>();
         all.forEach((name, members) -> {
-            PSortedMap<String, R> left = shown(members);
-            if (!left.isEmpty()) {
-                shown.put(name, left);
+            PSortedMap<String, R> remaining = visibleRows(members);
+            if (!remaining.isEmpty()) {
+                shown.put(name, remaining);
             }
         });
         return TreePMap.fromSortedMap(shown);
     }
 
-    private PSortedMap<String, PSortedMap<String, R>> all(TableDef.SecondaryIndex<R> grouping) {
-        return groups.get(def.groupings().indexOf(grouping));
+    private PSortedMap<String, PSortedMap<String, R>> all(TableDef.SecondaryIndex<R> index) {
+        return groups.get(def.secondaryIndexes().indexOf(index));
     }
 
     /** Returns a copy of this table with the row added, replacing any row with the same key. */
     Table<R> plus(R row) {
-        return changed(def.key().apply(row), row);
+        return withRow(def.key().apply(row), row);
     }
 
     Table<R> minus(String key) {
-        return changed(key, null);
+        return withRow(key, null);
     }
 
-    private Table<R> changed(String key, @Nullable R row) {
+    private Table<R> withRow(String key, @Nullable R row) {
         R old = rows.get(key);
         List<PSortedMap<String, PSortedMap<String, R>>> changed = new ArrayList<>(groups.size());
         for (int i = 0; i < groups.size(); i++) {
-            TableDef.SecondaryIndex<R> grouping = def.groupings().get(i);
-            String from = old == null ? null : grouping.key().apply(old);
-            String to = row == null ? null : grouping.key().apply(row);
+            TableDef.SecondaryIndex<R> index = def.secondaryIndexes().get(i);
+            String from = old == null ? null : index.key().apply(old);
+            String to = row == null ? null : index.key().apply(row);
             var all = groups.get(i);
             if (from != null && !from.equals(to)) {
                 all = minus(all, from, key);
@@ -242,7 +242,7 @@ public final class Table<R> {
         if (members == null) {
             return all;
         }
-        PSortedMap<String, R> left = members.minus(key);
-        return left.isEmpty() ? all.minus(group) : all.plus(group, left);
+        PSortedMap<String, R> remaining = members.minus(key);
+        return remaining.isEmpty() ? all.minus(group) : all.plus(group, remaining);
     }
 }

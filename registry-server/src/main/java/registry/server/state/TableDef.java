@@ -23,8 +23,8 @@ public record TableDef<R>(
         Class<R> type,
         Comparator<String> order,
         Function<R, String> key,
-        List<SecondaryIndex<R>> groupings,
-        @Nullable RestoreMapper<R> carrier,
+        List<SecondaryIndex<R>> secondaryIndexes,
+        @Nullable RestoreMapper<R> restoreMapper,
         List<String> scopes,
         int featureLevel) {
     /** A secondary index. It groups rows by {@code key}; a row with a null key is in no group. */
@@ -48,7 +48,7 @@ public record TableDef<R>(
          *
          * @param current the existing row with the same key, or null
          */
-        R carry(R row, @Nullable R here, RestoreOffset into);
+        R map(R row, @Nullable R current, RestoreOffset offset);
     }
 
     /** Defines a table whose keys are in the order of {@link String#compareTo}. */
@@ -56,18 +56,27 @@ public record TableDef<R>(
             String name,
             Class<R> type,
             Function<R, String> key,
-            List<SecondaryIndex<R>> groupings) {
+            List<SecondaryIndex<R>> secondaryIndexes) {
         return new TableDef<>(
-                name, type, String::compareTo, key, groupings, null, List.of(), FeatureLevels.BASE);
+                name,
+                type,
+                String::compareTo,
+                key,
+                secondaryIndexes,
+                null,
+                List.of(),
+                FeatureLevels.BASE);
     }
 
     public TableDef<R> orderedBy(Comparator<String> other) {
-        return new TableDef<>(name, type, other, key, groupings, carrier, scopes, featureLevel);
+        return new TableDef<>(
+                name, type, other, key, secondaryIndexes, restoreMapper, scopes, featureLevel);
     }
 
     /** Returns a copy of this definition that requires the given feature level. */
     public TableDef<R> sinceLevel(int level) {
-        return new TableDef<>(name, type, order, key, groupings, carrier, scopes, level);
+        return new TableDef<>(
+                name, type, order, key, secondaryIndexes, restoreMapper, scopes, level);
     }
 
     /**
@@ -76,14 +85,21 @@ public record TableDef<R>(
      *
      * @param advancedScopes the index scopes that a restore always advances
      */
-    public TableDef<R> carriedBy(RestoreMapper<R> how, String... reported) {
+    public TableDef<R> restoredBy(RestoreMapper<R> mapper, String... advancedScopes) {
         return new TableDef<>(
-                name, type, order, key, groupings, how, List.of(reported), featureLevel);
+                name,
+                type,
+                order,
+                key,
+                secondaryIndexes,
+                mapper,
+                List.of(advancedScopes),
+                featureLevel);
     }
 
     /** Returns whether snapshot archives contain this table. */
-    public boolean isCarried() {
-        return carrier != null;
+    public boolean isRestorable() {
+        return restoreMapper != null;
     }
 
     @Override

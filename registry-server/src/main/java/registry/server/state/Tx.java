@@ -30,7 +30,7 @@ public final class Tx implements StateView {
 
     private final State before;
     private final @Nullable Schema schema;
-    private final Consumer<Tx> consequences;
+    private final Consumer<Tx> cascade;
     private final long time;
     private final @Nullable Instant wallClock;
     private long index;
@@ -42,7 +42,7 @@ public final class Tx implements StateView {
     private PSortedMap<String, Long> indexes;
 
     /** The amount by which a restore has raised the index of this command. */
-    private long raised;
+    private long indexIncrease;
 
     private boolean replaced;
     private long replacedBytes;
@@ -64,7 +64,7 @@ public final class Tx implements StateView {
      * @param wallClock the wall clock of the leader that proposed the command, or null if it is
      *     unknown
      * @param schema the tables that the command may write to, or null to allow any table
-     * @param consequences applies cascading changes; must be idempotent
+     * @param cascade applies cascading changes; must be idempotent
      */
     public Tx(
             State before,
@@ -72,10 +72,10 @@ public final class Tx implements StateView {
             long time,
             @Nullable Instant wallClock,
             @Nullable Schema schema,
-            Consumer<Tx> consequences) {
+            Consumer<Tx> cascade) {
         this.before = before;
         this.wallClock = wallClock;
-        this.consequences = consequences;
+        this.cascade = cascade;
         this.schema = schema;
         this.featureLevel = before.featureLevel();
         this.index = index;
@@ -213,40 +213,40 @@ public final class Tx implements StateView {
      */
     public void restore(InputStream other) throws IOException {
         // Tables of a higher level are left out, because older servers would not index them.
-        List<TableDef<?>> carried =
+        List<TableDef<?>> restorable =
                 Objects.requireNonNull(schema).tables().stream()
-                        .filter(TableDef::isCarried)
+                        .filter(TableDef::isRestorable)
                         .filter(def -> def.featureLevel() <= featureLevel)
                         .toList();
-        State read = new StateCodec(carried).read(other, featureLevel);
-        raised = Math.max(0, read.index() + 1 - index);
-        index += raised;
-        var into = new TableDef.RestoreOffset(index, time - read.time());
-        SortedMap<String, Long> moved = new TreeMap<>();
-        read.indexes().keySet().forEach(scope -> moved.put(scope, index));
+        State read = new StateCodec(restorable).read(other, featureLevel);
+        indexIncrease = Math.max(0, read.index() + 1 - index);
+        index += indexIncrease;
+        var offset = new TableDef.RestoreOffset(index, time - read.time());
+        SortedMap<String, Long> newIndexes = new TreeMap<>();
+        read.indexes().keySet().forEach(scope -> newIndexes.put(scope, index));
         indexes.keySet().stream()
                 .filter(scope -> scope.indexOf('/') < 0)
-                .forEach(scope -> moved.put(scope, index));
-        for (TableDef<?> def : carried) {
-            tables = tables.plus(def, carried(read, def, into));
-            def.scopes().forEach(scope -> moved.put(scope, index));
+                .forEach(scope -> newIndexes.put(scope, index));
+        for (TableDef<?> def : restorable) {
+            tables = tables.plus(def, restoreTable(read, def, offset));
+            def.scopes().forEach(scope -> newIndexes.put(scope, index));
         }
-        indexes = TreePMap.fromSortedMap(moved);
+        indexes = TreePMap.fromSortedMap(newIndexes);
         replaced = true;
     }
 
-    private <R> Table<R> carried(State from, TableDef<R> def, TableDef.RestoreOffset into) {
-        TableDef.RestoreMapper<R> carrier = Objects.requireNonNull(def.carrier());
+    private <R> Table<R> restoreTable(State from, TableDef<R> def, TableDef.RestoreOffset offset) {
+        TableDef.RestoreMapper<R> mapper = Objects.requireNonNull(def.restoreMapper());
         var rows = new TreeMap<String, R>(def.order());
         from.table(def)
                 .rows()
-                .forEach((key, row) -> rows.put(key, carrier.carry(row, get(def, key), into)));
+                .forEach((key, row) -> rows.put(key, mapper.map(row, get(def, key), offset)));
         return Table.of(def, rows);
     }
 
     /** Applies the cascading changes that follow from the changes so far. */
-    public void settle() {
-        consequences.accept(this);
+    public void applyCascades() {
+        cascade.accept(this);
     }
 
     /** Discards all changes. The command still advances the index and the time of the state. */
@@ -254,8 +254,8 @@ public final class Tx implements StateView {
         tables = before.tables();
         indexes = before.indexes();
         featureLevel = before.featureLevel();
-        index -= raised;
-        raised = 0;
+        index -= indexIncrease;
+        indexIncrease = 0;
         replaced = false;
         replacedBytes = 0;
         paths.clear();
@@ -283,6 +283,6 @@ public final class Tx implements StateView {
     }
 
     public State after() {
-        return new State(before.base() + raised, index, time, featureLevel, tables, indexes);
+        return new State(before.base() + indexIncrease, index, time, featureLevel, tables, indexes);
     }
 }

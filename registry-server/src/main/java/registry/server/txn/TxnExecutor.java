@@ -49,7 +49,7 @@ final class TxnExecutor {
         for (int i = 0; i < txn.ops().size(); i++) {
             try {
                 executor.run(txn.ops().get(i));
-                tx.settle();
+                tx.applyCascades();
             } catch (ApiException e) {
                 failures.add(new Failure(i, e.text()));
             }

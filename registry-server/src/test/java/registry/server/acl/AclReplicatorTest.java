@@ -101,7 +101,7 @@ final class AclReplicatorTest {
     }
 
     private void follow() {
-        here.server.follow(new PrimaryDatacenter("dc0", line, () -> ROOT));
+        here.server.startAclReplication(new PrimaryDatacenter("dc0", line, () -> ROOT));
     }
 
     private static JsonNode write(
@@ -163,7 +163,7 @@ final class AclReplicatorTest {
 
     @Test
     void aRefusalNamesTheToken() {
-        here.server.follow(new PrimaryDatacenter("dc0", line, () -> "made up"));
+        here.server.startAclReplication(new PrimaryDatacenter("dc0", line, () -> "made up"));
         await().until(() ->
                 status().lastErrorMessage()
                         .equals(

@@ -71,7 +71,7 @@ final class ServerIncarnation implements AutoCloseable {
         this.store = TornStore.open(dir);
         this.storage = new RaftStorage(store, config.dataDir(), config.nodeName());
         this.state = new StateStore(new StateWatches(BlockingQueries::wake));
-        var responseCache = BlockingQueries.cache();
+        var responseCache = BlockingQueries.newCache();
         var signals = new Semaphore(0);
         var fsm =
                 new Fsm(

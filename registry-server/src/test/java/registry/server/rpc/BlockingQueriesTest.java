@@ -35,7 +35,7 @@ class BlockingQueriesTest {
 
     @AutoClose private final BlockingQueries reads = reads((state, _) -> "x");
 
-    private BlockingQueries reads(ReadPlan.ForCaller answer) {
+    private BlockingQueries reads(ReadPlan.Query answer) {
         return new BlockingQueries(
                 store,
                 new LocalConsensus(
@@ -47,7 +47,7 @@ class BlockingQueriesTest {
                                 line -> {},
                                 HeapMonitor.ofProcess())),
                 request -> ReadPlan.of("test", answer),
-                BlockingQueries.cache(),
+                BlockingQueries.newCache(),
                 new OpenAccess());
     }
 

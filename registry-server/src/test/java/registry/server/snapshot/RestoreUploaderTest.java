@@ -306,7 +306,7 @@ class RestoreUploaderTest {
     void everyTableIsSavedOrSaidToBeTheClustersOwn() {
         var carried = new TreeMap<String, Boolean>();
         for (TableDef<?> table : Fsm.TABLES) {
-            carried.put(table.name(), table.isCarried());
+            carried.put(table.name(), table.isRestorable());
         }
         carried.values().removeIf(is -> is);
         assertThat(carried.keySet())

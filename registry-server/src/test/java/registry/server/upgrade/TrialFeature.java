@@ -29,7 +29,7 @@ public final class TrialFeature implements Feature {
     static final TableDef<Note> NOTES =
             TableDef.of("trial-notes", Note.class, Note::key, List.of())
                     .sinceLevel(LEVEL)
-                    .carriedBy((note, _, _) -> note, "trial-notes");
+                    .restoredBy((note, _, _) -> note, "trial-notes");
 
     private static final String PATH = "/v1/trial/";
     private static final List<ServerRoute<Endpoint>> ROUTES =
