@@ -349,6 +349,7 @@
             <compilerArgs>
               <!-- Disable the warnings about third-party class files and module settings, and two that report valid code (try, this-escape). -->
               <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
+              <arg>-Xdoclint:syntax,reference,html</arg>
               <arg>-Werror</arg>
               <arg>-XDcompilePolicy=simple</arg>
               <arg>--should-stop=ifError=FLOW</arg>

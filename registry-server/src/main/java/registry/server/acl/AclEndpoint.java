@@ -26,6 +26,7 @@ import registry.rpc.acl.AclDenials;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.Permission;
+import registry.rpc.acl.ResolvedToken;
 import registry.rpc.acl.Resource;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupTable;

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Objects;
 import registry.api.json.Json;
 import registry.api.json.StrictJson;
+import registry.api.json.UnknownFieldException;
 import registry.common.util.ByteArrays;
 import registry.rpc.RequestId;
 import registry.server.dedup.DedupOp;

@@ -44,7 +44,7 @@ public final class Features {
                     new AclFeature(),
                     new HealthSummaryFeature());
 
-    /** The highest {@linkplain FeatureLevels feature level} that this build supports. */
+    /** The highest feature level that this build supports. */
     public static final int SUPPORTED_LEVEL =
             ALL.stream().mapToInt(Feature::featureLevel).max().orElseThrow();
 
