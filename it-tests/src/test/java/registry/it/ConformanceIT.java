@@ -84,7 +84,7 @@ final class ConformanceIT {
         }
     }
 
-    /** How the calls reach the agent. */
+    /** The route by which the calls reach the agent. */
     private enum Via {
         HTTP,
         /** Through a client agent of a single server. The blocking queries take twenty seconds. */
@@ -299,8 +299,8 @@ final class ConformanceIT {
                         .with("retry_join", localServers)
                         .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
-            // The last address is opened by datacenters.py and leads to dc3, which it makes appear
-            // distant.
+            // The last address is opened by datacenters.py and leads to dc3, with added
+            // latency.
             setup.with("bootstrap_expect", localServers.size())
                     .with(
                             "retry_join_wan",

@@ -18,7 +18,10 @@ import java.util.Set;
 import registry.server.state.Deterministic;
 import registry.server.state.Op;
 
-/** The walls between the server's packages. */
+/**
+ * The rules for dependencies between the server's packages, and for the determinism of the state
+ * machine.
+ */
 @AnalyzeClasses(packages = "registry.server", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     private static final Set<String> TELLS_TIME =
@@ -34,7 +37,7 @@ class ArchitectureTest {
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.server.(**)").should().beFreeOfCycles();
 
-    /** The root package wires the others. */
+    /** The root package assembles the others, so none of them may depend on it. */
     @ArchTest
     static final ArchRule nobodyKnowsTheRoot =
             noClasses()
@@ -93,9 +96,9 @@ class ArchitectureTest {
                     .resideInAPackage("com.alipay..");
 
     /**
-     * A read asks a quorum of the newest members alone, which after a change of several at once
-     * need not have anybody in common with those before; and a clock that stands still makes two
-     * leaders of a lease.
+     * The JRaft features that are unsafe. A read index checks only a quorum of the newest
+     * configuration, which need not overlap the old one after several peers change at once.
+     * Lease-based reads allow two leaders if a clock stops.
      */
     @ArchTest
     static final ArchRule whatTheEngineOffersAndIsNotSafeIsNotUsed =
@@ -103,7 +106,7 @@ class ArchitectureTest {
                     .should()
                     .accessTargetWhere(
                             describe(
-                                    "the target changes several members or trusts a lease",
+                                    "the target changes several peers at once or relies on a leader lease",
                                     access ->
                                             Set.of(
                                                             "changePeers",
@@ -150,8 +153,8 @@ class ArchitectureTest {
                     .resideInAPackage("org.rocksdb..");
 
     /**
-     * What a command does must be the same on every server: time and chance come with it, stamped
-     * by the leader.
+     * A command must have the same effect on every server, so the leader supplies its time and
+     * random values.
      */
     @ArchTest
     static final ArchRule fsmPathHasNoClock =
@@ -160,7 +163,7 @@ class ArchitectureTest {
                     .should()
                     .accessTargetWhere(
                             describe(
-                                    "the target tells time or throws dice",
+                                    "the target reads a clock or generates random values",
                                     access -> {
                                         AccessTarget target = access.getTarget();
                                         return target.getOwner()

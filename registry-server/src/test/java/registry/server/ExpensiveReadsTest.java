@@ -73,7 +73,8 @@ class ExpensiveReadsTest {
     static Stream<ServerRequest> expensiveReads() {
         return Stream.of(
                 getTree("k"),
-                // These have short, cached responses, but their index is computed from all keys.
+                // These reads have small, cached responses, but their index is computed from all
+                // keys.
                 read("GET /v1/kv/", "k", "recurse"),
                 read("GET /v1/kv/", "k", "keys"),
                 read("GET /v1/catalog/nodes", "", "filter=Node matches \"a{100}\""),

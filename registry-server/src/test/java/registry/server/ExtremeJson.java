@@ -91,8 +91,10 @@ final class ExtremeJson {
     private double extremeRate;
 
     /**
+     * Creates a generator.
+     *
      * @param validValues returns the valid JSON values of a field, given as {@code Type.Field}; an
-     *     empty list if the field should usually be absent, null if there is no preference
+     *     empty list if the field should usually be absent, or null if there is no preference
      */
     ExtremeJson(Random random, Function<String, List<String>> validValues) {
         this.random = random;

@@ -107,7 +107,9 @@ class ExtremeValuesTest {
                     entry("Snapshot.Commit", RestoreOp.Commit.class),
                     entry("Snapshot.Drop", RestoreOp.Drop.class));
 
-    /** Routes that store nothing and cannot succeed on a single server. They are still called. */
+    /**
+     * The routes that store nothing and cannot succeed on a single server. They are still called.
+     */
     private static final Set<String> NEVER_SUCCEED =
             Set.of(
                     "GET /v1/coordinate/node/",
@@ -396,7 +398,7 @@ class ExtremeValuesTest {
                     if (op instanceof FeatureLevelOp.Raise(int level)
                             && level > Features.SUPPORTED_LEVEL) {
                         neverApplied.remove(type);
-                        continue; // It stops the server by design.
+                        continue; // This command stops the server by design.
                     }
                     boolean deduplicated = !firstPass && i % 3 == 0;
                     RequestId id = deduplicated ? new RequestId("client", ++number, number) : null;

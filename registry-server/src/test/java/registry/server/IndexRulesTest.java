@@ -23,8 +23,8 @@ import registry.server.state.StateCodec;
 import registry.server.state.TableDef;
 
 /**
- * Which indexes a write moves, and that it moves no others: the table in docs/internals/state.md.
- * Source: Consul 1.9.8
+ * Tests that each write advances exactly the indexes listed in docs/internals/state.md. Source:
+ * Consul 1.9.8
  */
 class IndexRulesTest {
     @AutoClose private final TestServer test = new TestServer();
@@ -243,8 +243,9 @@ class IndexRulesTest {
     }
 
     /**
-     * An answer changes only with its index, which never falls, and wakes who waits for it. The
-     * other server has the same state and no answers of before.
+     * A response may change only together with its index, the index never decreases, and a change
+     * wakes blocking queries. A second server with the same state verifies that no outdated
+     * response is served from the cache.
      */
     @Test
     void anAnswerThatChangesHasAHigherIndexAndWakesWhoWaits() throws Exception {
@@ -286,7 +287,7 @@ class IndexRulesTest {
         }
     }
 
-    /** Without the history of health, which keeps names on purpose. */
+    /** Returns the snapshot size without the health history, which retains names by design. */
     private long snapshotSize() throws Exception {
         var out = new ByteArrayOutputStream();
         test.consensus.applier().snapshot().writeTo(out);

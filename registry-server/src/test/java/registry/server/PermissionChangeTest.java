@@ -23,7 +23,7 @@ import registry.rpc.TokenContext;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
-/** Reads with tokens whose rights change meanwhile. */
+/** Tests reads with tokens whose permissions change concurrently. */
 class PermissionChangeTest {
     private static final String NODES = "node_prefix \"\" { policy = \"read\" }\n";
 
@@ -69,15 +69,13 @@ class PermissionChangeTest {
         return TokenContext.as("root", () -> test.write(route, id, body));
     }
 
-    /**
-     * @param id empty for a new one
-     */
+    /** Updates the policy with the ID, or creates one if the ID is empty, and returns its ID. */
     private String policy(String id, String name, String rules) {
         String route = "PUT /v1/acl/policy" + (id.isEmpty() ? "" : "/");
         return write(route, id, Map.of("Name", name, "Rules", rules)).path("ID").asText();
     }
 
-    /** The accessor and the secret of a new token. */
+    /** Creates a token and returns its accessor ID and secret. */
     private String[] token(String policy) {
         var wanted = Map.of("Policies", List.of(Map.of("Name", policy)));
         JsonNode made = write("PUT /v1/acl/token", "", wanted);
@@ -125,7 +123,8 @@ class PermissionChangeTest {
         policy("", "second", services("two"));
         String[] secrets = {"token=" + token("first")[1], "token=" + token("second")[1]};
 
-        // Odd while the first token may see the shared service, or a change is under way.
+        // The epoch is odd while the first token may read the shared service or its policy is
+        // being changed.
         var epoch = new AtomicInteger();
         var running = new CompletableFuture<Void>();
         Thread changes =

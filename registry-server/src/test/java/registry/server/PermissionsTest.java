@@ -38,8 +38,8 @@ import registry.server.state.State;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Asks each call and each read of a server without a token, with all rights but one that it needs,
- * and with exactly those. The secret of a token is the text of its rules here.
+ * Tests each route without a token, with every permission except one that it needs, and with
+ * exactly those that it needs. In this test, the secret of a token is the text of its rules.
  */
 class PermissionsTest {
     private static final String REFUSED = "Permission denied";
@@ -50,13 +50,13 @@ class PermissionsTest {
                     + "acl = \"write\"\nkeyring = \"write\"\noperator = \"write\"\n";
 
     /**
-     * One question.
+     * A request and the permissions that it needs.
      *
-     * @param method of the call or read
-     * @param needs the rules that grant exactly what it needs
-     * @param ask gives the answer as text
-     * @param shows what the answer contains with those rights and not without; empty when it is
-     *     refused without
+     * @param method the name of the route
+     * @param needs the rules that grant exactly the required permissions
+     * @param send sends the request and returns the response as text
+     * @param shows text that the response contains only with those permissions; empty if the
+     *     request is denied without them
      */
     private record Case(
             String method, List<String> needs, Function<TestServer, String> ask, String shows) {}
@@ -67,7 +67,7 @@ class PermissionsTest {
 
     private static String read(TestServer test, String method, String name, String... params) {
         var reply = test.get(method, name, params);
-        // Of a transaction that is refused the reasons come.
+        // A denied transaction has a body that lists its errors.
         boolean answered = reply.found() || reply.body().length > 0;
         return answered ? new String(reply.body(), UTF_8) : "absent";
     }
@@ -264,7 +264,7 @@ class PermissionsTest {
             }
         }
         assertThat(wrong).isEmpty();
-        // AclEndpointTest asks for tokens, policies and roles.
+        // AclEndpointTest covers the routes for tokens, policies and roles.
         offered.removeIf(method -> method.startsWith("ACL.") || method.contains("/acl/"));
         assertThat(covered).isEqualTo(offered);
     }
@@ -284,11 +284,14 @@ class PermissionsTest {
             }
         }
         if (!isGranted(test, asked, String.join("\n", asked.needs()))) {
-            wrong.add(what + ": refused");
+            wrong.add(what + ": denied");
         }
     }
 
-    /** Either of the node's and the service's right suffices to deregister: never give both. */
+    /**
+     * Returns rules that grant everything except {@code need}. Either node or service write
+     * permission suffices to deregister, so denying one also omits the other.
+     */
     private static String allBut(String need) {
         String resource = need.split("[ _]", 2)[0];
         String others =
@@ -344,7 +347,7 @@ class PermissionsTest {
         return Json.read("{\"Node\":\"node1\"}".getBytes(UTF_8), Session.class);
     }
 
-    /** Names of others, and entries in the log. */
+    /** A denial must neither reveal the names of hidden objects nor append to the Raft log. */
     @Test
     void strangersLearnAndWriteNothing() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {

@@ -6,7 +6,10 @@ import org.awaitility.pollinterval.IterativePollInterval;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/** Has {@code await()} look at once, and soon again; by itself it begins after 100 ms. */
+/**
+ * A JUnit extension that makes {@code await()} poll with a backoff from 1 ms, instead of waiting
+ * 100 ms first.
+ */
 public final class QuickPolls implements BeforeAllCallback {
     private static final Duration FIRST = Duration.ofMillis(1);
     private static final Duration LONGEST = Duration.ofMillis(100);

@@ -9,14 +9,16 @@ import registry.api.KvWrite;
 import registry.api.Session;
 import registry.rpc.ServerRequest;
 
-/** Writes of services, checks, keys and sessions that have to do with each other. */
+/** A generator of random, interdependent writes to services, checks, keys and sessions. */
 public final class RandomWrites {
     private static final List<String> NAMES = List.of("web", "db", "Web-2");
     private static final List<String> KEYS = List.of("a", "a/b", "a/c", "b");
 
     private RandomWrites() {}
 
-    /** Reads of all that these writes may change, and of what is never there. */
+    /**
+     * Returns queries for everything that these writes can change, and for names that never exist.
+     */
     public static List<ServerRequest> questions() {
         var all = new ArrayList<ServerRequest>();
         Duration hold = Duration.ofMinutes(5);
@@ -42,7 +44,10 @@ public final class RandomWrites {
         return all;
     }
 
-    /** One write. Some end a session, which frees its key or takes it along. */
+    /**
+     * Performs one random write. Some writes invalidate a session, which releases or deletes its
+     * key.
+     */
     public static void make(TestServer test, SplittableRandom random) {
         String node = "n" + (1 + random.nextInt(2));
         String name = NAMES.get(random.nextInt(NAMES.size()));
@@ -77,7 +82,7 @@ public final class RandomWrites {
         }
     }
 
-    /** By a session that ends with check {@code c} of the node. */
+    /** Locks a key with a new session that is bound to the node's check {@code c}. */
     private static void lock(TestServer test, String node, String key, boolean deletes) {
         String behaviour = deletes ? Session.DELETE : Session.RELEASE;
         var wanted = new Session("", "", node, 0, behaviour, "", List.of("c"), null, 0, 0);
@@ -85,7 +90,7 @@ public final class RandomWrites {
             String session = test.begin(wanted);
             test.kv(new KvWrite(KvWrite.Verb.LOCK, key, new byte[] {'l'}, 0, 0, session));
         } catch (ApiException e) {
-            // There is no such node, or its check fails.
+            // The node or its check does not exist, or the check is critical.
         }
     }
 }

@@ -63,7 +63,7 @@ class ServerTest {
         var stale = ServerRequest.of(CatalogEndpoint.NODES).with(Consistency.STALE);
         assertThatThrownBy(() -> TestServer.get(test.ask(stale)))
                 .hasRootCauseMessage("No cluster leader");
-        // A newcomer that has only heard of its leader yet.
+        // Simulate a new server that knows its leader but has not received any state yet.
         test.consensus.follow("another");
         assertThatThrownBy(() -> TestServer.get(test.ask(stale)))
                 .hasRootCauseMessage("No cluster leader");

@@ -35,11 +35,11 @@ import registry.server.raft.LocalConsensus;
 import registry.server.rpc.TokenResolver;
 
 /**
- * A server over {@link LocalConsensus} with short forms of what tests ask of it, and gossip by
- * hand.
+ * A server on {@link LocalConsensus} with a manual clock, fake gossip, and shortcuts for common
+ * requests.
  */
 public final class TestServer implements AutoCloseable {
-    /** Gossip by hand. */
+    /** A gossip membership that the test controls. */
     public static final class FakeMembers implements MembershipView {
         private final Map<String, Peer> peers = new TreeMap<>();
         private final List<Runnable> listeners = new ArrayList<>();
@@ -135,7 +135,9 @@ public final class TestServer implements AutoCloseable {
     }
 
     /**
-     * @param tokens null for those of the server itself
+     * Creates a server.
+     *
+     * @param tokens the token resolver, or null to use the server's default
      */
     TestServer(Path dataDir, AclConfig acl, @Nullable TokenResolver tokens) {
         var config =
@@ -165,11 +167,11 @@ public final class TestServer implements AutoCloseable {
         consensus = made[0];
     }
 
-    /** A read on a thread of its own. */
+    /** A read that runs on its own thread. */
     public static final class Pending extends CompletableFuture<ApiResponse> {
         private final Thread thread;
 
-        /** Returns when the thread has the answer, or waits for it. */
+        /** Starts the read, and returns when it has completed or is blocked. */
         public Pending(Callable<ApiResponse> read) {
             thread =
                     Thread.ofVirtual()
@@ -225,7 +227,7 @@ public final class TestServer implements AutoCloseable {
         return Boolean.parseBoolean(write(server, request(write)));
     }
 
-    /** What a client sends that wants this write. */
+    /** Returns the request that a client sends for a KV write. */
     public static ServerRequest request(KvWrite write) {
         String index = Long.toUnsignedString(write.index());
         String session = String.valueOf(write.session());
@@ -245,12 +247,14 @@ public final class TestServer implements AutoCloseable {
                 .withBody(write.value() == null ? new byte[0] : write.value());
     }
 
-    /** Begins a session, and returns its id. */
+    /** Creates a session and returns its ID. */
     public String begin(Session session) {
         return write("PUT /v1/session/create", "", session).path("ID").asText();
     }
 
     /**
+     * Destroys or renews a session and returns the response body.
+     *
      * @param verb {@code destroy} or {@code renew}
      */
     public String session(String verb, String id) {
@@ -258,7 +262,7 @@ public final class TestServer implements AutoCloseable {
                 server, ServerRequest.of(TestRoutes.named("PUT /v1/session/" + verb + "/"), id));
     }
 
-    /** The answer to a write, as text. */
+    /** Sends a write and returns the response body as text. */
     public static String write(ServerClient servers, ServerRequest request) {
         try {
             return new String(servers.call(request).body(), UTF_8);
@@ -268,10 +272,10 @@ public final class TestServer implements AutoCloseable {
     }
 
     /**
-     * What a write has made.
+     * Sends a write and returns its JSON response.
      *
-     * @param route as {@code "PUT /v1/acl/token"}
-     * @param body is sent as JSON
+     * @param route the route name, such as {@code "PUT /v1/acl/token"}
+     * @param body the object to send as JSON
      */
     public JsonNode write(String route, String name, Object body) {
         ServerRequest request =
@@ -284,8 +288,11 @@ public final class TestServer implements AutoCloseable {
     }
 
     /**
+     * Builds a query.
+     *
      * @param name the name in the path, or the body of a query that takes one
-     * @param params as {@code "tag=a"}, or a flag's name; {@code "token=secret"} is the caller's
+     * @param params parameters such as {@code "tag=a"}, or flag names; {@code "token=secret"} sets
+     *     the caller's token
      */
     public static ServerRequest question(
             String method, String name, long minIndex, Duration maxWait, String... params) {
@@ -325,7 +332,10 @@ public final class TestServer implements AutoCloseable {
         return get(method, name, params).index();
     }
 
-    /** The values of {@code field} in a list answer. */
+    /**
+     * Returns the value of {@code field} in each element of a list response. A slash selects a
+     * nested field.
+     */
     public List<String> list(String method, String name, String field, String... params) {
         List<String> values = new ArrayList<>();
         Json.tree(get(method, name, params).body())

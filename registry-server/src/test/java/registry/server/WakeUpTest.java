@@ -50,7 +50,8 @@ class WakeUpTest {
         assertThat(TestServer.get(health).index()).isGreaterThan(2);
         assertThat(services).isNotDone();
         assertThat(instances).isNotDone();
-        // A fresh read shows that the index has moved, and data that changes wakes all.
+        // A new read shows that the index has advanced. A change to the instance then wakes both
+        // queries.
         assertThat(test.index("GET /v1/catalog/service/", "web")).isEqualTo(102);
         service("n1", "web", 2);
         assertThat(TestServer.get(services).index()).isEqualTo(103);
@@ -99,7 +100,7 @@ class WakeUpTest {
                 .isInstanceOf(ApiException.class);
     }
 
-    /** One who follows a question from index to index until it has seen the last write. */
+    /** A client that repeats a blocking query until it has seen the last write. */
     private final class Follower implements Callable<ApiResponse> {
         private final ServerRequest request;
         private final long until;
@@ -123,8 +124,8 @@ class WakeUpTest {
     }
 
     /**
-     * Followers park and are woken while commits go on at full speed on another thread. One missed
-     * wake-up leaves a follower parked for its five minutes.
+     * Watchers block and are woken while another thread commits at full speed. A single lost wakeup
+     * leaves a watcher blocked for five minutes.
      */
     @Test
     void noWakeUpIsLostWhileCommitsGoOn() throws Exception {
@@ -164,15 +165,15 @@ class WakeUpTest {
             }
             assertThat(CompletableFuture.allOf(seen.toArray(TestServer.Pending[]::new)))
                     .as(
-                            "-Dregistry.seed=%d, parked at %s",
+                            "-Dregistry.seed=%d, blocked at %s",
                             seed, all.stream().map(f -> f.at).distinct().toList())
                     .succeedsWithin(20, TimeUnit.SECONDS);
         }
     }
 
     /**
-     * One question parks while the one write that answers it commits: nothing comes later that
-     * would hide a miss.
+     * A query starts to block just as the only write that could wake it commits, so no later write
+     * can mask a lost wakeup.
      */
     @Test
     void aWriteThatMeetsAParkingQuestionIsNotMissed() throws Exception {

@@ -23,7 +23,10 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** Access control is switched on in a cluster at work, as docs/guides/enable-acls.md says. */
+/**
+ * Verifies that ACLs can be enabled on a cluster under load, following {@code
+ * docs/guides/enable-acls.md}.
+ */
 @ExtendWith(NodeLogs.class)
 final class AccessControlIT {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -42,7 +45,10 @@ final class AccessControlIT {
 
     private final ActiveFaults weather = new ActiveFaults();
 
-    /** Calls that the workers' token allows: none may be refused, and no answer filtered. */
+    /**
+     * A workload of requests that the worker token permits. A denied request or a response that is
+     * filtered by ACLs is a violation.
+     */
     private static final class AllowedCalls extends Workload {
         private static final List<String> READS =
                 List.of(
@@ -87,7 +93,7 @@ final class AccessControlIT {
                     answered.incrementAndGet();
                 }
             } catch (IOException unanswered) {
-                // Its agent is down.
+                // The agent is down, which is expected during a restart.
             }
         }
 
@@ -140,7 +146,7 @@ final class AccessControlIT {
                                 .formatted(WORKER);
                 assertThat(put(nodes.getFirst(), "/v1/acl/token", token)).contains(WORKER);
                 for (Node node : nodes) {
-                    // For the services that were registered without a token.
+                    // This token applies to the services that were registered without a token.
                     put(
                             node,
                             "/v1/agent/token/config_file_service_registration",
@@ -169,7 +175,8 @@ final class AccessControlIT {
                     violations.addAll(each.violations());
                 }
                 System.out.printf(
-                        "access control: %d allowed calls, %d calls on registers, %d acknowledged, %d holds of a lock, %d rounds of watchers%n",
+                        "access control: %d permitted requests, %d register operations, %d "
+                                + "acknowledged writes, %d lock acquisitions, %d watch rounds%n",
                         calls.answered.get(),
                         registers.answered(),
                         acknowledged.count(),
@@ -181,7 +188,7 @@ final class AccessControlIT {
         }
     }
 
-    /** Kills these nodes, starts them again, and waits until nobody is called dead. */
+    /** Kills and restarts the nodes, then waits until the catalog shows no failed node. */
     private void restart(Cluster cluster, List<Node> victims, FalseFailureChecker deaths) {
         weather.trouble(victims);
         cluster.kill(victims);

@@ -6,21 +6,24 @@ import java.util.concurrent.ConcurrentHashMap;
 import registry.it.Node;
 
 /**
- * Which nodes are in trouble that the test has made, so that a workload knows what it may expect of
- * whom. Safe for any thread.
+ * The set of nodes that an injected fault currently affects. Workloads use it to distinguish
+ * expected failures from violations. This class is thread-safe.
  */
 final class ActiveFaults {
     private final Set<String> troubled = ConcurrentHashMap.newKeySet();
     private volatile long calmSince = System.nanoTime();
     private volatile boolean calm = true;
 
-    /** Trouble begins for these nodes; nobody may wait for anything that needs all. */
+    /**
+     * Records the start of a fault on these nodes. Workloads must not expect responses from all
+     * nodes until {@link #clear} is called.
+     */
     void trouble(Collection<Node> nodes) {
         calm = false;
         nodes.forEach(node -> troubled.add(node.name()));
     }
 
-    /** All nodes are well again. */
+    /** Records that all nodes have recovered. */
     void calm() {
         troubled.clear();
         calmSince = System.nanoTime();
@@ -35,7 +38,7 @@ final class ActiveFaults {
         return calm;
     }
 
-    /** When the last trouble was over, as {@link System#nanoTime} counts. */
+    /** Returns the {@link System#nanoTime} at which the cluster recovered from the last fault. */
     long calmSince() {
         return calmSince;
     }

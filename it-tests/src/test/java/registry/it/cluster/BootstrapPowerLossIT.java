@@ -23,9 +23,9 @@ import registry.it.NodeLogs;
 import registry.it.Soak;
 
 /**
- * The power goes in the first second of the life of new servers, or in the second after the first
- * write they have acknowledged: of one of them or of all at once. They always start again, as one
- * cluster, and know what they have acknowledged.
+ * Verifies that new servers survive a power failure during bootstrap. One server or all servers
+ * lose power within a second of creating the data directory, or within a second of the first
+ * acknowledged write. They must restart as one cluster and keep every acknowledged write.
  */
 @ExtendWith(NodeLogs.class)
 final class BootstrapPowerLossIT {
@@ -46,12 +46,13 @@ final class BootstrapPowerLossIT {
     private static void cut(IntPredicate more) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
-        System.out.println("first second: seed " + seed);
+        System.out.println("bootstrap power loss: seed " + seed);
         int acknowledged = 0;
         int time = 0;
         for (; more.test(time); time++) {
             try (Cluster cluster = Cluster.of(3).disks(64).prepare()) {
-                // Of one in every fourth round, of all in the others.
+                // One server loses power in every fourth round, and all servers do in the other
+                // rounds.
                 boolean one = time % (ALL_BUT_ONE + 1) == ALL_BUT_ONE;
                 List<Node> victims =
                         one ? List.of(cluster.nodes().get(random.nextInt(3))) : cluster.nodes();
@@ -65,7 +66,7 @@ final class BootstrapPowerLossIT {
             }
         }
         System.out.printf(
-                "first second: %d cuts, %d writes acknowledged before, none lost, seed %d%n",
+                "bootstrap power loss: %d power cuts, %d acknowledged writes, none lost, seed %d%n",
                 time, acknowledged, seed);
     }
 
@@ -88,7 +89,7 @@ final class BootstrapPowerLossIT {
                                         .anyMatch(node -> Files.exists(node.agent().dataDir())));
         LockSupport.parkNanos(afterMillis * 1_000_000L);
         cluster.cutPower(victims);
-        // A write that was sent before may be acknowledged, by those who have power, behind it.
+        // Servers that still have power may acknowledge an in-flight write after the power cut.
         for (Thread writer : writers) {
             writer.interrupt();
             writer.join();
@@ -108,7 +109,7 @@ final class BootstrapPowerLossIT {
                                     .client()
                                     .get("/v1/kv/" + key + "?consistent", Duration.ofSeconds(20))
                                     .status())
-                    .as("%s: %s, acknowledged before the cut", round, key)
+                    .as("%s: key %s, which was acknowledged before the power cut", round, key)
                     .isEqualTo(200);
         }
         assertThat(Replicas.differences(cluster)).as(round).isEmpty();

@@ -20,8 +20,8 @@ import registry.it.Launcher;
 import registry.it.Node;
 
 /**
- * What a client agent does with other agents. {@link registry.it.RandomCallsIT} compares its
- * answers with Consul's.
+ * Tests how a client agent interacts with other agents. {@link registry.it.RandomCallsIT} compares
+ * its responses with Consul's.
  */
 final class ClientAgentIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -78,7 +78,7 @@ final class ClientAgentIT {
         assertThat(get(one, "/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
     }
 
-    /** Nobody may take "not known" for "there is none". */
+    /** Verifies that callers cannot mistake an unreachable cluster for an empty result. */
     @Test
     void beforeTheFirstContactItIsAnErrorAndNeverAnEmptyAnswer() throws Exception {
         try (Cluster lonely = Cluster.of(1).clients(1).prepare()) {

@@ -20,13 +20,19 @@ import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** A firewall closes port 8300, while gossip and all that the closed server dials go on. */
+/**
+ * Tests a firewall that blocks the server port (8300). Gossip and the outbound connections of the
+ * blocked server keep working.
+ */
 @ExtendWith(NodeLogs.class)
 final class ClosedPortIT {
     private static final Duration PATIENCE = Duration.ofSeconds(20);
     private static final Duration LONG = Duration.ofSeconds(60);
 
-    /** Longer than a leader waits before it hands over. */
+    /**
+     * How long a test verifies that the leader does not change. This is longer than an unreachable
+     * leader waits before it transfers leadership.
+     */
     private static final Duration STAYS = Duration.ofSeconds(17);
 
     private Cluster cluster;
@@ -54,7 +60,8 @@ final class ClosedPortIT {
     void anotherServerLeadsWhenNobodyReachesTheLeader() {
         cluster.closePort(List.of(leader), cluster.nodes());
         await().atMost(LONG).until(() -> cluster.leader().filter(others::contains).isPresent());
-        // The former leader hears nobody now, and asks through another server.
+        // The former leader accepts no connections, so it forwards requests through another
+        // server.
         for (Node node : cluster.nodes()) {
             await().atMost(LONG)
                     .untilAsserted(() -> assertThat(write(node).text()).contains("true"));
@@ -67,7 +74,10 @@ final class ClosedPortIT {
                                                 + " is not accepting connections from the leader"));
     }
 
-    /** One follower is down and the other reaches nobody: no other server could do better. */
+    /**
+     * Kills one follower and blocks the outbound connections of the other, so a leadership transfer
+     * would not help.
+     */
     @Tag("soak")
     @Test
     void aLeaderStaysWhenNobodyElseReachesAQuorum() throws Exception {
@@ -89,7 +99,10 @@ final class ClosedPortIT {
         assertThat(cluster.leader()).contains(leader);
     }
 
-    /** Each server once, and each direction: who can't write says which port is silent. */
+    /**
+     * Blocks each server in turn, in one direction. Only a server that cannot connect to the others
+     * fails to write, and its error names the blocked port.
+     */
     @Tag("soak")
     @ParameterizedTest
     @ValueSource(booleans = {true, false})

@@ -20,11 +20,16 @@ import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;
 
-/** Nodes in networks of their own, and what may happen to them. */
+/**
+ * Tests the {@link Cluster} harness itself: network namespaces, injected network faults and
+ * cleanup.
+ */
 final class ClusterIT {
     private static final Duration SOON = Duration.ofSeconds(2);
 
-    /** Counts until its standard input ends and nothing more is there. */
+    /**
+     * A script that counts datagrams until its standard input is closed and no datagram is pending.
+     */
     private static final String RECEIVE =
             """
             import select, socket, sys
@@ -131,7 +136,7 @@ final class ClusterIT {
         }
     }
 
-    /** As a build does that takes too long for somebody. */
+    /** Simulates an aborted build, which kills the test JVM. */
     @Test
     void aTestThatIsKilledLeavesNothingBehind() throws Exception {
         Process test =
@@ -158,7 +163,10 @@ final class ClusterIT {
         return Files.exists(Path.of(path));
     }
 
-    /** Prints what it has made, and is killed. */
+    /**
+     * A test process that starts a node, prints the paths of the resources that it created, and
+     * waits to be killed.
+     */
     static final class Killed {
         public static void main(String[] args) throws Exception {
             Cluster cluster = Cluster.of(1).disks(64).prepare();
@@ -178,12 +186,12 @@ final class ClusterIT {
         return Duration.ofNanos(System.nanoTime() - nanos).truncatedTo(ChronoUnit.MILLIS);
     }
 
-    /** How many of 200 datagrams arrive, for which no answer is needed. */
+    /** Sends 200 datagrams in one direction and returns how many arrive. */
     private static int arriving(Node from, Node to) throws Exception {
         return received(from, SEND, to, RECEIVE);
     }
 
-    /** Milliseconds that a datagram takes. */
+    /** Returns the one-way latency of a datagram in milliseconds. */
     private static int lateness(Node from, Node to) throws Exception {
         return received(from, SEND_THE_TIME, to, TIME_OF_A_DATAGRAM);
     }
@@ -203,7 +211,7 @@ final class ClusterIT {
         }
     }
 
-    /** Milliseconds until a connection is made. */
+    /** Returns the time to establish a TCP connection in milliseconds. */
     private static int connecting(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
             String line =
@@ -212,7 +220,7 @@ final class ClusterIT {
         }
     }
 
-    /** Whether a connection can be made. */
+    /** Returns whether a TCP connection can be established. */
     private static boolean connects(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
             return in(from, "python3 -c \"%s\"".formatted(CONNECT.formatted(to.address()))).exit()

@@ -40,17 +40,19 @@ final class ClusterIdentityIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
-    /** How long its own servers must be silent before a client may adopt another cluster. */
+    /**
+     * How long a client's servers must be unreachable before the client may adopt another cluster.
+     */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
-    /** How long a test watches for something that must not happen. */
+    /** How long a test verifies that a condition keeps holding. */
     private static final Duration OBSERVATION = ADOPTION_DELAY.multipliedBy(2);
 
     private static final int STATUS_CRITICAL = 2;
     private static final String NO_CLUSTER = "no cluster";
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Where a client finds the server that replaces all of its servers. */
+    /** The address at which a client finds the server that replaces all of its servers. */
     enum Rebuild {
         SAME_ADDRESS,
         OTHER_CONFIGURED_ADDRESS,
@@ -92,7 +94,8 @@ final class ClusterIdentityIT {
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
             eventually().untilAsserted(() -> assertReportsTwoClusters(server));
 
-            // The stored ID outweighs the join address, even if only the stray server responds.
+            // The stored cluster ID takes precedence over the join address, even if only the stray
+            // server responds.
             cluster.kill(List.of(server, client));
             client.agent().reconfigure("retry_join", List.of(stray.address()));
             client.spawn();
@@ -137,8 +140,8 @@ final class ClusterIdentityIT {
 
             server.kill();
 
-            // The stray server is at a join address, but it responded together with the client's
-            // own.
+            // The stray server is at a join address, but the client does not adopt it, because it
+            // responded while the client's own server was still running.
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
@@ -172,7 +175,10 @@ final class ClusterIdentityIT {
         }
     }
 
-    /** A cloud gives the address of a dead production host to a host of a test cluster. */
+    /**
+     * Simulates a cloud provider that reassigns the address of a dead production host to a host of
+     * a test cluster.
+     */
     @Tag("soak")
     @ParameterizedTest
     @ValueSource(strings = {"dc1", "test"})
@@ -185,7 +191,8 @@ final class ClusterIdentityIT {
             deadHost.kill();
             eventually().until(() -> !aliveMembers(server).contains("c1"));
 
-            // The same name, as with names that are derived from the address. Only the ID differs.
+            // The new host has the same name, as happens when names are derived from addresses.
+            // Only the node ID differs.
             Node newHost = client(cluster, "c1", deadHost.address(), config, testServer);
             awaitCluster(newHost, "test", "production");
             eventually().until(() -> !webInstances(testServer).isEmpty());
@@ -335,7 +342,10 @@ final class ClusterIdentityIT {
         }
     }
 
-    /** The copy has the node ID, the join addresses and the member list of a production server. */
+    /**
+     * Recovers a disk copy that has the node ID, the join addresses and the member list of a
+     * production server.
+     */
     @Tag("soak")
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

@@ -34,7 +34,7 @@ final class CrashLoop {
         }
     }
 
-    /** Ends the loop and repairs the configuration. The agent stays stopped. */
+    /** Stops the loop and repairs the configuration. The agent stays stopped. */
     void stop() throws InterruptedException {
         supervisor.interrupt();
         supervisor.join();

@@ -24,21 +24,27 @@ import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** Two datacenters of three servers: what a client agent of one gets while the other is hurt. */
+/**
+ * Runs two datacenters with three servers each, and verifies the responses that a client agent in
+ * dc1 receives while faults are injected into dc2 and the WAN link.
+ */
 @ExtendWith(NodeLogs.class)
 final class DatacenterFaultsIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final Duration PACE = Duration.ofMillis(100);
 
-    /** For what is measured while nothing is asked. */
+    /** How long the WAN traffic of idle servers is measured. */
     private static final Duration REST = Duration.ofSeconds(60);
 
     private static final String FAR = "/v1/kv/a?dc=dc2";
 
-    /** A call to the other datacenter. */
+    /** The result of one request. The failure is an empty string if the request succeeded. */
     private record Call(String what, long beganNanos, long millis, String failure) {}
 
-    /** Reads and writes of a key, each tenth of a second, each kind by a thread of its own. */
+    /**
+     * Background load that reads and writes one key, with one thread for each method and a pause of
+     * 100 ms between requests.
+     */
     private static final class Calls implements AutoCloseable {
         private final ConcurrentLinkedQueue<Call> done = new ConcurrentLinkedQueue<>();
         private final List<Thread> threads = new ArrayList<>();
@@ -67,7 +73,10 @@ final class DatacenterFaultsIT {
             }
         }
 
-        /** Waits until calls that began from now on have worked, and takes all until then. */
+        /**
+         * Waits until a read and a write that started after this call have succeeded, then removes
+         * and returns all recorded results.
+         */
         List<Call> drain() {
             long now = System.nanoTime();
             for (String method : List.of("GET", "PUT")) {
@@ -102,7 +111,7 @@ final class DatacenterFaultsIT {
 
     private static void assertGood(String fault, List<Call> calls, long mostMillis) {
         long longest = calls.stream().mapToLong(Call::millis).max().orElse(0);
-        System.out.printf("%s: %d calls, the longest %d ms%n", fault, calls.size(), longest);
+        System.out.printf("%s: %d requests, max latency %d ms%n", fault, calls.size(), longest);
         assertThat(calls).as(fault).allMatch(call -> call.failure().isEmpty());
         assertThat(longest).as(fault).isLessThan(mostMillis);
     }
@@ -129,7 +138,7 @@ final class DatacenterFaultsIT {
     @Test
     void theOtherDatacenterIsHurt() throws Exception {
         try (Cluster cluster = Cluster.of(6).clients(1).prepare()) {
-            assumeTrue(cluster.hasNetwork(), "no network of its own can be made");
+            assumeTrue(cluster.hasNetwork(), "network namespaces are not available");
             List<Node> servers = cluster.servers();
             List<Node> here = servers.subList(0, 3);
             List<Node> there = servers.subList(3, 6);
@@ -147,7 +156,7 @@ final class DatacenterFaultsIT {
             cluster.restart(
                     cluster.nodes().stream().filter(node -> !there.contains(node)).toList());
             cluster.restart(there);
-            within("it appears", 20_000, () -> send(client, "PUT", FAR).status() == 200);
+            within("dc2 becomes reachable", 20_000, () -> send(client, "PUT", FAR).status() == 200);
             instancesMove(client);
             try (var calls = new Calls(client, FAR);
                     var own = new Calls(client, "/v1/kv/own")) {
@@ -158,29 +167,30 @@ final class DatacenterFaultsIT {
                                 .findFirst()
                                 .orElseThrow();
                 follower.kill();
-                assertGood("a follower is killed", calls.drain(), 5_000);
+                assertGood("remote follower killed", calls.drain(), 5_000);
                 follower.restart();
                 calls.drain();
 
                 Node leader = leader(there);
                 leader.kill();
-                assertGood("the leader is killed", calls.drain(), 7_000);
+                assertGood("remote leader killed", calls.drain(), 7_000);
                 leader.restart();
                 calls.drain();
 
                 Node frozen = leader(there);
                 frozen.pause();
-                assertGood("the leader is frozen", calls.drain(), 7_000);
+                assertGood("remote leader frozen", calls.drain(), 7_000);
                 frozen.resume();
                 calls.drain();
 
                 cluster.isolate(there);
                 awaitLost(here.getFirst());
                 cluster.heal();
-                assertGood("the line is cut for a moment", calls.drain(), 12_000);
-                assertGood("the own datacenter meanwhile", own.drain(), 5_000);
+                assertGood("brief WAN partition", calls.drain(), 12_000);
+                assertGood("local datacenter during the remote faults", own.drain(), 5_000);
             }
-            // First: the last answers that are kept from then on are followed for a while.
+            // Measure idle traffic first. Stale reads of a remote datacenter are cached and
+            // refreshed in the background for a while, which would add traffic.
             nothingIsAsked(here.getFirst(), there);
             theLineIsLong(cluster, client, there);
             theLineIsCut(cluster, client, here.getFirst(), there);
@@ -195,16 +205,22 @@ final class DatacenterFaultsIT {
         String any = "/v1/catalog/service/web?dc=any";
         send(client, "PUT", "/v1/catalog/register", instance.formatted("dc2"));
         for (int i = 0; i < 2; i++) {
-            within("dc2 stands in", 5_000, () -> send(client, "GET", any).text().contains("dc2"));
+            within(
+                    "lookup fails over to dc2",
+                    5_000,
+                    () -> send(client, "GET", any).text().contains("dc2"));
             send(client, "PUT", "/v1/catalog/register", instance.formatted("dc1"));
-            within("dc1 is back", 5_000, () -> send(client, "GET", any).text().contains("dc1"));
+            within(
+                    "lookup fails back to dc1",
+                    5_000,
+                    () -> send(client, "GET", any).text().contains("dc1"));
             send(client, "PUT", "/v1/catalog/deregister", "{\"Node\":\"w\"}");
         }
     }
 
     private static void awaitLost(Node server) {
         within(
-                "members -wan shows the cut",
+                "WAN member list shows a failed server",
                 10_000,
                 () ->
                         send(server, "GET", "/v1/agent/members?wan=1")
@@ -212,7 +228,10 @@ final class DatacenterFaultsIT {
                                 .contains("\"Status\":4"));
     }
 
-    /** Prints how long it takes until something is so. */
+    /**
+     * Waits for a condition, prints how long that took, and asserts that it took less than {@code
+     * maxMillis}.
+     */
     private static void within(String what, long mostMillis, Callable<Boolean> isSo) {
         long began = System.nanoTime();
         await().atMost(PATIENCE).ignoreExceptions().until(isSo);
@@ -231,13 +250,16 @@ final class DatacenterFaultsIT {
         Thread.startVirtualThread(blocked);
 
         cluster.isolate(there);
-        within("the first call fails", 12_000, () -> send(client, "GET", FAR).status() == 500);
         within(
-                "the next one fails",
+                "first request after the partition fails",
+                12_000,
+                () -> send(client, "GET", FAR).status() == 500);
+        within(
+                "next request fails fast",
                 2_000,
                 () -> send(client, "GET", FAR).text().contains("Remote DC has no server"));
-        within("a blocked read fails", 12_000, () -> blocked.get() == 500);
-        within("the last answer says that it is old", 5_000, () -> !isCurrent(client, stale));
+        within("pending blocking query fails", 12_000, () -> blocked.get() == 500);
+        within("cached response reports no known leader", 5_000, () -> !isCurrent(client, stale));
         Response last = send(client, "GET", stale);
         assertThat(last.text()).isEqualTo("x");
         assertThat(last.header("X-Consul-Lastcontact").orElseThrow()).isNotEqualTo("0");
@@ -245,8 +267,11 @@ final class DatacenterFaultsIT {
         awaitLost(server);
 
         cluster.heal();
-        within("the line is back", 10_000, () -> send(client, "GET", FAR).status() == 200);
-        within("the last answer is a new one", 10_000, () -> isCurrent(client, stale));
+        within(
+                "requests succeed after the partition heals",
+                10_000,
+                () -> send(client, "GET", FAR).status() == 200);
+        within("cached response is refreshed", 10_000, () -> isCurrent(client, stale));
     }
 
     private static boolean isCurrent(Node client, String path) throws Exception {
@@ -256,7 +281,7 @@ final class DatacenterFaultsIT {
                 .equals("true");
     }
 
-    /** A read needs one round trip. */
+    /** Verifies that a read takes a single round trip over a WAN link with 60 ms of latency. */
     private static void theLineIsLong(Cluster cluster, Node client, List<Node> there)
             throws Exception {
         there.forEach(node -> cluster.delay(node, Duration.ofMillis(30)));
@@ -268,11 +293,15 @@ final class DatacenterFaultsIT {
         }
         cluster.heal();
         millis.sort(null);
-        System.out.printf("a read over a line of 60 ms: half within %d ms%n", millis.get(15));
+        System.out.printf(
+                "read with a round-trip time of 60 ms: median latency %d ms%n", millis.get(15));
         assertThat(millis.get(15)).isLessThan(120);
     }
 
-    /** What a server exchanges with those of the other datacenter at rest. */
+    /**
+     * Measures the traffic between one idle server and the remote datacenter, and asserts a limit
+     * for three times that rate.
+     */
     private static void nothingIsAsked(Node server, List<Node> there) throws Exception {
         String addresses = there.stream().map(Node::address).collect(Collectors.joining(", "));
         String count =
@@ -292,7 +321,8 @@ final class DatacenterFaultsIT {
                         .mapToLong(match -> Long.parseLong(match.group(1)))
                         .sum();
         long rate = 3 * bytes / REST.toSeconds();
-        System.out.printf("three and three servers at rest: %d bytes/s%n", rate);
+        System.out.printf(
+                "idle WAN traffic between two datacenters of three servers: %d bytes/s%n", rate);
         assertThat(rate).isLessThan(600);
     }
 

@@ -48,7 +48,10 @@ final class Discovery extends Workload {
                     "check",
                     Map.of("tcp", "127.0.0.1:" + PORT, "interval", "1s"));
 
-    /** The {@code service} value for a guest. Its address reveals it even on a reused host. */
+    /**
+     * The {@code service} value for a guest agent. Its fixed address identifies the instance as
+     * foreign even if the guest reuses the address of a cluster node.
+     */
     static final Map<String, Object> FOREIGN_SERVICE =
             Map.of("name", "web", "address", "192.0.2.1");
 
@@ -65,7 +68,7 @@ final class Discovery extends Workload {
     private final AtomicLong responses = new AtomicLong();
     private long expectedSince;
 
-    /** See {@link DiscoveryChecker#DiscoveryChecker} for the durations. */
+    /** Creates the workload. See {@link DiscoveryChecker#DiscoveryChecker} for the durations. */
     Discovery(Cluster cluster, Duration deadline, Duration ageTolerance) {
         super(QUERY_TIMEOUT.multipliedBy(2));
         this.cluster = cluster;
@@ -148,7 +151,7 @@ final class Discovery extends Workload {
         checker.expect(new Expectation(fault, agents, passing, either), expectedSince);
     }
 
-    /** See {@link DiscoveryChecker#expectNothing}. */
+    /** Suspends the convergence rule while a fault is being injected or removed. */
     void expectNothing() {
         checker.expectNothing();
     }

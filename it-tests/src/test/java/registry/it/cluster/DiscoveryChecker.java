@@ -66,10 +66,10 @@ final class DiscoveryChecker {
     private final Duration ageTolerance;
     private final Set<String> knownInstances = new TreeSet<>();
 
-    /** When each index was first received. A higher index has a later time. */
+    /** The time at which each index was first received. A higher index has a later time. */
     private final NavigableMap<Long, Long> indexSeenAt = new TreeMap<>();
 
-    /** What is wrong with the latest response of each source that has not converged. */
+    /** The problem with the latest response of each source that has not converged. */
     private final Map<Source, String> pending = new HashMap<>();
 
     /** The first message for each rule and source. */
@@ -81,6 +81,8 @@ final class DiscoveryChecker {
     private long markerRequiredSince;
 
     /**
+     * Creates a checker with no instances and no expectation.
+     *
      * @param deadline how long responses may be wrong after a fault starts or ends
      * @param ageTolerance by how much a response may understate its age, which allows for the
      *     heartbeat interval and for scheduling delays

@@ -22,9 +22,9 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.common.client.RegistryClient;
 
 /**
- * New keys and new local services at every agent, and services that go again: whatever was
- * acknowledged must be so in the end. Keys at once; services when their agents have had the time in
- * which they promise to bring back what was lost.
+ * A workload that writes new keys and registers and deregisters local services on every agent, then
+ * verifies that every acknowledged write took effect. Keys are checked immediately. Services are
+ * checked for up to 60 seconds, because agents sync them to the catalog through anti-entropy.
  */
 final class DurabilityWorkload extends Workload {
     private static final Duration PATIENCE = Duration.ofSeconds(4);
@@ -50,7 +50,9 @@ final class DurabilityWorkload extends Workload {
     }
 
     /**
-     * @param pace between two writes of an agent
+     * Creates a workload with one worker per agent.
+     *
+     * @param requestInterval the pause between two writes to the same agent
      */
     DurabilityWorkload(List<URI> agents, Duration pace) {
         super(PATIENCE.multipliedBy(3));
@@ -62,7 +64,7 @@ final class DurabilityWorkload extends Workload {
         }
     }
 
-    /** Everything that was acknowledged until now. */
+    /** Returns the number of writes that have been acknowledged so far. */
     long count() {
         return keys.size() + services.size() + 2L * removed.size();
     }
@@ -103,7 +105,7 @@ final class DurabilityWorkload extends Workload {
                 return Result.ACKNOWLEDGED;
             }
         } catch (IOException unanswered) {
-            // Not acknowledged, perhaps done.
+            // The write was not acknowledged, but it may have been applied.
         }
         LockSupport.parkNanos(PAUSE.toNanos());
         return Result.UNKNOWN;
@@ -133,7 +135,7 @@ final class DurabilityWorkload extends Workload {
         }
         return keys.stream()
                 .filter(key -> !present.contains(key))
-                .map(key -> key + " was acknowledged and is lost")
+                .map(key -> key + " was acknowledged but is missing")
                 .toList();
     }
 
@@ -145,10 +147,10 @@ final class DurabilityWorkload extends Workload {
         var wrong = new ArrayList<String>();
         services.keySet().stream()
                 .filter(id -> !present.contains(id))
-                .forEach(id -> wrong.add(id + " was acknowledged and is lost"));
+                .forEach(id -> wrong.add(id + " was acknowledged but is missing"));
         removed.stream()
                 .filter(present::contains)
-                .forEach(id -> wrong.add(id + " was removed and is back"));
+                .forEach(id -> wrong.add(id + " was deregistered but is still in the catalog"));
         return wrong;
     }
 

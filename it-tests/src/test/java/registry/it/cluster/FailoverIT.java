@@ -21,18 +21,22 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * The server that a client agent uses dies, freezes or is cut off, again and again, under calls
- * that never pause: each is answered, each write is applied once, no wake-up is lost.
+ * Kills, freezes and partitions the leader while client agents send requests continuously. Verifies
+ * that every request succeeds, that each write is applied exactly once, and that blocking queries
+ * keep waking up.
  */
 final class FailoverIT {
     private static final Duration PATIENCE = Duration.ofSeconds(20);
 
     private static final Duration PACE = Duration.ofMillis(10);
 
-    /** Longer than it takes to find a silent leader missing. */
+    /**
+     * The minimum duration of a fault, which is longer than it takes to detect an unresponsive
+     * leader.
+     */
     private static final Duration FAULT = Duration.ofSeconds(4);
 
-    /** Something that calls in a loop, and what became of it. */
+    /** A thread that sends requests in a loop and records their errors and maximum latency. */
     private abstract static class Caller implements AutoCloseable {
         final List<String> troubles = new CopyOnWriteArrayList<>();
         final AtomicInteger answered = new AtomicInteger();
@@ -77,7 +81,10 @@ final class FailoverIT {
         }
     }
 
-    /** Adds one to a number that nobody else changes, by compare and set. */
+    /**
+     * A worker that increments a counter with check-and-set. It is the only writer of its key, so
+     * every check-and-set must succeed.
+     */
     private static final class Counter extends Caller {
         private final Node node;
         private final String path;
@@ -97,7 +104,7 @@ final class FailoverIT {
                 return set;
             }
             if (!set.text().equals("true")) {
-                troubles.add("a compare-and-set of our own key said " + set.text());
+                troubles.add("check-and-set on an uncontended key returned " + set.text());
             }
             value++;
             Response now = node.client().get(path, PATIENCE);
@@ -108,7 +115,10 @@ final class FailoverIT {
         }
     }
 
-    /** Follows a key by held questions. */
+    /**
+     * A worker that watches a key with blocking queries and verifies that the index never
+     * decreases.
+     */
     private static final class Follower extends Caller {
         private final Node node;
         private final String path;
@@ -125,7 +135,7 @@ final class FailoverIT {
             if (moved.isOk()) {
                 long now = moved.index().orElseThrow();
                 if (now < index) {
-                    troubles.add("the index went back from " + index + " to " + now);
+                    troubles.add("index decreased from " + index + " to " + now);
                 }
                 index = now;
             }
@@ -153,7 +163,7 @@ final class FailoverIT {
                             (cluster, leader) -> leader.pause(),
                             (cluster, leader) -> leader.resume()),
                     new Scene(
-                            "leader cut off from one client",
+                            "leader partitioned from one client",
                             (cluster, leader) -> {
                                 cluster.cut(leader, cluster.node("c1"));
                                 cluster.cut(cluster.node("c1"), leader);
@@ -171,12 +181,13 @@ final class FailoverIT {
         var counters = List.of(new Counter(c1, "c1"), new Counter(c2, "c2"));
         counters.get(1).index =
                 c1.client().get("/v1/kv/failover/c2", PATIENCE).index().orElseThrow();
-        // Each follows what is counted through the other agent.
+        // Each watcher observes the counter that is incremented through the other agent.
         var followers = List.of(new Follower(c1, "c2"), new Follower(c2, "c1"));
         counters.forEach(Caller::start);
         await().until(() -> counters.getFirst().answered.get() > 1);
         followers.forEach(Caller::start);
-        // In the order in which they end: what is counted wakes the followers.
+        // Watchers come first so that they are closed first. Only a running counter wakes their
+        // blocking queries.
         var callers = new ArrayList<Caller>(followers);
         callers.addAll(counters);
         for (Scene scene : SCENES) {
@@ -189,7 +200,7 @@ final class FailoverIT {
             Duration write = longest(counters);
             Duration wake = longest(followers);
             System.out.printf(
-                    "%s: longest write and read %d ms, longest wait for a wake-up %d ms%n",
+                    "%s: max write and read latency %d ms, max blocking query latency %d ms%n",
                     scene.name(), write.toMillis(), wake.toMillis());
             for (Caller caller : callers) {
                 assertThat(caller.troubles)
@@ -207,11 +218,15 @@ final class FailoverIT {
                     .isEqualTo(Long.toString(counter.value));
         }
         System.out.printf(
-                "compare-and-set through client agents: %d and %d, none lost, none twice%n",
+                "check-and-set through client agents: %d and %d increments, none lost "
+                        + "or duplicated%n",
                 counters.get(0).value, counters.get(1).value);
     }
 
-    /** Waits so long, and until each caller has got 20 more answers. */
+    /**
+     * Waits for at least {@code minDelay}, and until each worker has completed 20 more requests or
+     * recorded an error.
+     */
     private static void awaitProgress(List<Caller> callers, Duration atLeast) {
         var before = callers.stream().map(caller -> caller.answered.get()).toList();
         await().atMost(Duration.ofSeconds(60))
@@ -232,7 +247,10 @@ final class FailoverIT {
         return callers.stream().map(Caller::takeLongest).max(Duration::compareTo).orElseThrow();
     }
 
-    /** Checks the election in the health history, and that no last contact is made up. */
+    /**
+     * Verifies that the health history records the election, and that Autopilot reports an unknown
+     * last contact only for the killed leader.
+     */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
         await().atMost(PATIENCE)
                 .untilAsserted(() -> {

@@ -18,7 +18,10 @@ import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 
-/** Nobody whom the test has left alone may be called dead in the catalogue, or vanish from it. */
+/**
+ * A workload that detects false positives of failure detection. Every node that no injected fault
+ * affects must stay in the catalog with a passing {@code serfHealth} check.
+ */
 final class FalseFailureChecker extends Workload {
     private static final Duration PATIENCE = Duration.ofSeconds(4);
     private static final Duration PAUSE = Duration.ofMillis(100);
@@ -28,13 +31,15 @@ final class FalseFailureChecker extends Workload {
     private final Set<String> names = new TreeSet<>();
     private final AtomicLong looks = new AtomicLong();
 
-    /** Who was called dead by whom, and when first: the logs are to be read there. */
+    /** The time at which each violation was first seen, for finding it in the agents' logs. */
     private final Map<String, LocalTime> violations = new ConcurrentSkipListMap<>();
 
     private volatile Set<String> dead = Set.of();
 
     /**
-     * @param agents whom to ask, by the name of the node
+     * Creates a checker that polls every agent.
+     *
+     * @param agents the HTTP address of each agent, by node name
      */
     FalseFailureChecker(Map<String, URI> agents, ActiveFaults weather) {
         super(PATIENCE.multipliedBy(2));
@@ -53,7 +58,7 @@ final class FalseFailureChecker extends Workload {
         return looks.get();
     }
 
-    /** Whom the last look saw dead. */
+    /** Returns the nodes that were failed or missing in the latest successful poll. */
     Set<String> dead() {
         return dead;
     }
@@ -84,10 +89,11 @@ final class FalseFailureChecker extends Workload {
             missing.removeAll(troubled());
             for (String name : missing) {
                 violations.putIfAbsent(
-                        "%s was called dead, as %s saw it".formatted(name, here), LocalTime.now());
+                        "%s was falsely marked as failed, as seen from %s".formatted(name, here),
+                        LocalTime.now());
             }
         } catch (IOException unanswered) {
-            // Says nothing of anybody.
+            // A failed request provides no information about any node.
         }
     }
 

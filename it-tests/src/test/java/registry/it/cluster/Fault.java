@@ -47,13 +47,13 @@ enum Fault {
 
     /** The state of the victims' agents during a fault. */
     enum Effect {
-        /** They keep running and can reach a quorum. */
+        /** The victims keep running and can reach a quorum. */
         CONNECTED,
-        /** They are stopped or cannot reach a quorum, but all other agents can. */
+        /** The victims are stopped or cannot reach a quorum, but all other agents can. */
         DISCONNECTED,
-        /** They may keep running or exit. */
+        /** The victims may keep running or exit. */
         MAY_EXIT,
-        /** They are stopped, and no agent can reach a quorum. */
+        /** The victims are stopped, and no agent can reach a quorum. */
         NO_QUORUM
     }
 

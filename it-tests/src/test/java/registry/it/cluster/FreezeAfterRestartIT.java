@@ -20,16 +20,23 @@ import registry.it.NodeLogs;
 import registry.it.Soak;
 
 /**
- * Members are killed and started again while others are frozen, which therefore still take the dead
- * processes for members when they go on. No agent may end because of what these remember.
+ * Kills and restarts members while other members are frozen. When the frozen members resume, they
+ * still list the killed processes as alive. This outdated state must not cause a name conflict that
+ * makes a restarted agent exit.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class FreezeAfterRestartIT {
-    /** Whoever is frozen for so long has been dropped by the others. */
+    /**
+     * The duration of a freeze, which is long enough for the other members to mark a frozen member
+     * as failed.
+     */
     private static final Duration FROZEN = Duration.ofSeconds(8);
 
-    /** An agent whose name is refused all the time gives up in less. */
+    /**
+     * The wait after each round. An agent whose name is persistently rejected exits within this
+     * time.
+     */
     private static final Duration REFUSED = Duration.ofSeconds(12);
 
     @AutoClose private static Cluster cluster;
@@ -72,7 +79,10 @@ final class FreezeAfterRestartIT {
         assertThat(longest).isLessThan(Duration.ofSeconds(10));
     }
 
-    /** Returns how long after the freeze, and after all had started, all were members for all. */
+    /**
+     * Runs one round, and returns the time until all members see each other. The time is measured
+     * from when the freeze has ended and the restarted agents are ready.
+     */
     private static Duration round(List<Node> killed, List<Node> frozen, Restart restart) {
         if (restart == Restart.BEFORE_THE_FREEZE) {
             cluster.kill(killed);
@@ -90,13 +100,16 @@ final class FreezeAfterRestartIT {
         frozen.forEach(Node::resume);
         long resumed = System.nanoTime();
         for (Node node : killed) {
-            node.agent().awaitReady(); // on a busy machine the start alone may take longer
+            node.agent()
+                    .awaitReady(); // On an overloaded host, startup alone may take longer than the
+                                   // freeze.
         }
         long ready = System.nanoTime();
         cluster.awaitMembers(7);
         Duration sinceResumed = Duration.ofNanos(System.nanoTime() - resumed);
         System.out.printf(
-                "freeze after restart: all are members %d ms after the freeze, %d ms after the start%n",
+                "freeze after restart: membership converged %d ms after the freeze "
+                        + "ended, %d ms after the agents were ready%n",
                 sinceResumed.toMillis(), (System.nanoTime() - ready) / 1_000_000);
         return Duration.ofNanos(System.nanoTime() - ready);
     }

@@ -17,7 +17,10 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** Servers whose heap fills refuse more data in time, and can load what they have taken. */
+/**
+ * Verifies that servers reject new data before their heap is exhausted, and can load all accepted
+ * data after a restart.
+ */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class FullHeapIT {
@@ -42,21 +45,22 @@ final class FullHeapIT {
             new Random(1).nextBytes(value);
             Set<String> taken = new TreeSet<>();
             String refusal = "";
-            for (int i = 0; !refusal.contains("no room"); i++) {
+            for (int i = 0; !refusal.contains("not enough heap memory"); i++) {
                 RegistryClient.Response answer = client.put("/v1/kv/fill/" + i, value, SOON);
                 if (answer.isOk()) {
                     taken.add("fill/" + i);
                 } else {
-                    // On a busy machine some may not be answered in time.
+                    // On an overloaded host a write may also fail with a timeout, in which case
+                    // the loop continues.
                     refusal = answer.text();
                 }
             }
             assertThat(refusal)
                     .contains("not enough heap memory on server \"s2\"")
-                    .contains("set REGISTRY_HEAP=192m there");
+                    .contains("set REGISTRY_HEAP=192m on that server");
             assertThat(taken).hasSizeGreaterThan(20);
 
-            // A dead service does not stay green.
+            // Check updates must still be accepted, so that a dead service does not stay passing.
             put(client, "/v1/agent/check/fail/service:web", "");
             await().atMost(SOON)
                     .until(() ->

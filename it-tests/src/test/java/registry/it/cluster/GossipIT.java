@@ -24,24 +24,27 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Who is in the cluster and who is alive, as all nodes and the catalogue see it; gossip is
- * encrypted. The long forms are in {@link GossipSoakIT}; {@link MixedFaultsIT} shows that nobody is
- * called dead who was frozen for a moment or loses packets.
+ * Tests membership and failure detection with encrypted gossip, as seen by every node and in the
+ * catalog. {@link GossipSoakIT} has the long-running variants. {@link MixedFaultsIT} checks for
+ * false failures during other faults, such as packet loss.
  */
 @ExtendWith(NodeLogs.class)
 final class GossipIT {
     private static final String NEXT_KEY = "i0P+gFTkLPg0h53eNYjydg==";
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
-    /** An agent whose machine refuses connections has failed after this time. */
+    /** The time after which an agent is marked as failed if its host refuses connections. */
     private static final Duration RESTART = Duration.ofSeconds(10);
 
-    /** Of an agent that has never been away for the others. */
+    /** An outage that is short enough for the agent not to be marked as failed. */
     private static final Duration ABSENCE = Duration.ofMillis(4_500);
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Writes all datagrams that leave port 8301 within three seconds to a file. */
+    /**
+     * A script that captures all datagrams sent from port 8301 for three seconds and writes them to
+     * a file.
+     */
     private static final String RECORD =
             """
             import pickle, socket, sys, time
@@ -62,7 +65,10 @@ final class GossipIT {
             print(len(found))
             """;
 
-    /** Sends each of them to all others: file, own address, addresses of the others. */
+    /**
+     * A script that replays the captured datagrams. Its arguments are the file, the source address
+     * and the target addresses.
+     */
     private static final String SEND_AGAIN =
             """
             import pickle, socket, sys, time
@@ -97,7 +103,7 @@ final class GossipIT {
         System.out.printf("gossip: %s: %d ms%n", what, took.toMillis());
     }
 
-    /** The serfHealth checks that a node has in its own copy of the state, by node. */
+    /** Returns the {@code serfHealth} checks by node name, using a stale read on the given node. */
     private static Map<String, JsonNode> health(Node seenBy) throws Exception {
         var checks = new HashMap<String, JsonNode>();
         var answer = seenBy.client().get("/v1/health/state/any?stale", PATIENCE);
@@ -120,7 +126,10 @@ final class GossipIT {
                 });
     }
 
-    /** Sessions end, and services leave the answers, when their node has failed. */
+    /**
+     * Verifies that a short outage does not mark a node as failed, which would invalidate its
+     * sessions and remove its services from discovery.
+     */
     @Test
     void whoIsBackWithinFiveSecondsHasNeverBeenAway() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
@@ -136,7 +145,8 @@ final class GossipIT {
         restarted.agent().awaitExit(PATIENCE);
         restarted.restart();
         Assumptions.assumeTrue(
-                System.nanoTime() - stopped < RESTART.toNanos(), "this machine is too busy");
+                System.nanoTime() - stopped < RESTART.toNanos(),
+                "the restart took too long because the host is overloaded");
         frozen.pause();
         cluster.isolate(cutOff);
         LockSupport.parkNanos(ABSENCE.toNanos());
@@ -158,7 +168,10 @@ final class GossipIT {
         return JSON.readTree(answer.body()).path("ID").asText();
     }
 
-    /** Without the key somebody in the network can only record what a member sends. */
+    /**
+     * Simulates a replay attack. An attacker without the gossip key can only capture and resend a
+     * member's datagrams.
+     */
     @Test
     void aDeadProcessComesBackByItselfAndNotByRecordedDatagrams() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
@@ -171,7 +184,7 @@ final class GossipIT {
         Duration took =
                 MembershipObservations.untilAllSee(
                         others, "c2", MembershipObservations.FAILED, killed);
-        report("a dead process is seen by all after", took);
+        report("time until all members detect a killed process", took);
         var again = new ArrayList<String>(List.of(recording.toString(), victim.address()));
         others.forEach(other -> again.add(other.address()));
         Thread attacker =
@@ -190,7 +203,7 @@ final class GossipIT {
         awaitHealth(cluster.node("s1"), victim, "passing");
     }
 
-    /** Runs a script in a node's network; returns the number that it prints. */
+    /** Runs a Python script in a node's network namespace and returns the number that it prints. */
     private static int python(Node in, String script, String... arguments) {
         var command = new ArrayList<>(in.commandPrefix());
         command.addAll(List.of("python3", "-c", script));
@@ -207,7 +220,7 @@ final class GossipIT {
         Duration took =
                 MembershipObservations.untilAllSee(
                         others(leaver), "c2", MembershipObservations.LEFT, began);
-        report("who leaves has left for all after (with the start of the command)", took);
+        report("time until all members see a graceful leave, including CLI startup", took);
         await().atMost(PATIENCE)
                 .untilAsserted(() ->
                         assertThat(asked.client().get("/v1/catalog/nodes", PATIENCE).text())
@@ -233,7 +246,11 @@ final class GossipIT {
         MembershipObservations.untilAllSee(others(leaver), "c2", 0, System.nanoTime());
     }
 
-    /** The others mark it, may force it out, and take it back. */
+    /**
+     * Verifies that only the majority side of a partition marks nodes as failed in the catalog. The
+     * majority can force a partitioned node to leave, and the node rejoins when the partition
+     * heals.
+     */
     @Test
     void aMinorityMarksNobody() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
@@ -247,7 +264,7 @@ final class GossipIT {
         Duration took =
                 MembershipObservations.untilAllSee(
                         majority, "c1", MembershipObservations.FAILED, cut);
-        report("a silent host is seen by all after", took);
+        report("time until the majority detects an unreachable host", took);
         awaitHealth(witness, leader, "critical");
         awaitHealth(witness, client, "critical");
         for (Node lost : majority) {
@@ -273,12 +290,12 @@ final class GossipIT {
                     MembershipObservations.untilAllSee(
                             cluster.nodes(), node.name(), MembershipObservations.ALIVE, healed);
         }
-        report("two parts are one again after", whole);
+        report("time until membership converges after a partition heals", whole);
         awaitHealth(witness, leader, "passing");
         awaitHealth(witness, client, "passing");
         Map<String, JsonNode> after = health(witness);
         assertThat(majority)
-                .as("never marked")
+                .as("nodes of the majority were never marked as failed")
                 .allMatch(node -> after.get(node.name()).equals(before.get(node.name())));
     }
 

@@ -17,7 +17,7 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 import registry.it.Soak;
 
-/** Failure detection over minutes. */
+/** Long-running tests of gossip failure detection. */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class GossipSoakIT {
@@ -45,17 +45,20 @@ final class GossipSoakIT {
         return others;
     }
 
-    /** Nobody dies, and nobody is called dead, whatever the network loses. */
+    /**
+     * Verifies that no running member is marked as failed when UDP is blocked or up to 30% of
+     * packets are lost.
+     */
     @Test
     void theLivingAreNotCalledDead() {
         try (Cluster cluster = start()) {
-            // First: connections that have lost much are silent for a while.
+            // Block UDP first, because TCP connections stall for a while after heavy packet loss.
             cluster.blockUdp();
             nobodyIsCalledDead(cluster, "UDP blocked");
             cluster.heal();
             for (int percent : List.of(0, 10, 20, 30)) {
                 cluster.loseEverywhere(percent);
-                nobodyIsCalledDead(cluster, percent + " % lost each way");
+                nobodyIsCalledDead(cluster, percent + "% packet loss in each direction");
             }
         }
     }
@@ -64,11 +67,14 @@ final class GossipSoakIT {
         var sightings = new MembershipObservations(cluster);
         pass(Soak.LENGTH.dividedBy(5));
         Map<String, Integer> dead = sightings.calledDead();
-        report(trouble + ": called dead", dead);
+        report(trouble + ": members marked as failed", dead);
         assertThat(dead).as(trouble).isEmpty();
     }
 
-    /** A client agent is killed, then it is frozen; in every other round a fifth is lost. */
+    /**
+     * Kills and then freezes one client agent in each round. Every second round also drops 20% of
+     * packets.
+     */
     @Test
     void theDeadAreSeenAndAccuseNobody() throws Exception {
         try (Cluster cluster = start()) {
@@ -99,8 +105,8 @@ final class GossipSoakIT {
                 pass(SETTLED);
                 assertThat(sightings.calledDead().keySet()).isSubsetOf(victim.name());
             }
-            report("kill -9 seen by all after ms", sorted(killed));
-            report("freeze seen by all after ms", sorted(frozen));
+            report("time until all members detect kill -9 (ms)", sorted(killed));
+            report("time until all members detect a freeze (ms)", sorted(frozen));
             assertThat(sorted(killed).get(killed.size() / 2)).isLessThan(13_000L);
             assertThat(sorted(frozen).getLast()).isLessThan(12_000L);
         }

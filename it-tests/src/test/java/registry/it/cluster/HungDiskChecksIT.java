@@ -23,7 +23,7 @@ import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** Check results reach the catalog while the disk of their agent hangs. */
+/** Verifies that check results reach the catalog while the disk of their agent hangs. */
 @ExtendWith(NodeLogs.class)
 final class HungDiskChecksIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);

@@ -19,7 +19,10 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** The cluster keeps working while the disk of a server hangs, and reports the problem. */
+/**
+ * Verifies that the cluster keeps working while the disk of a server hangs, and reports the
+ * problem.
+ */
 @ExtendWith(NodeLogs.class)
 final class HungServerDiskIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);

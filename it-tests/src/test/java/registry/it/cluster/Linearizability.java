@@ -11,24 +11,39 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Whether calls on one register can be put into an order that explains all answers and in which no
- * call stands before one that had returned when it began. The search of Wing and Gong, with Lowe's
- * memory of what has been tried: sets of done calls and the value they left. Since a value is
- * written once, a register that has left it never has it again: who found it must come before. That
- * leaves little to choose.
+ * A linearizability checker for the history of a single register. A history is linearizable if its
+ * operations can be ordered so that every result is correct and no operation precedes one that
+ * returned before it was invoked.
+ *
+ * <p>The checker uses the backtracking search of Wing and Gong with Lowe's memoization of visited
+ * configurations (the set of linearized operations and the resulting value). Each value is written
+ * only once, so the register never returns to an earlier value. All operations that observed a
+ * value must therefore be linearized before it is overwritten, which prunes most of the search.
+ *
+ * <p>An operation is <em>indeterminate</em> if it received no response. It may take effect at any
+ * time after its invocation, or never.
  */
 final class Linearizability {
     private static final long MOST_STEPS = 2_000_000;
 
     private final List<Operation> operations;
 
-    /** For each value the answered calls that must come while the register has it. */
+    /**
+     * For each value, the completed operations that must be linearized while the register has that
+     * value.
+     */
     private final Map<String, BitSet> finders = new HashMap<>();
 
-    /** For each value the swaps that must come while the register does not have it. */
+    /**
+     * For each value, the rejected swaps that must be linearized while the register does not have
+     * that value.
+     */
     private final Map<String, BitSet> refused = new HashMap<>();
 
-    /** Values without which a swap that has no answer could not have led to one that was found. */
+    /**
+     * The expected values of indeterminate swaps that lead, directly or through other such swaps,
+     * to an observed value.
+     */
     private final Set<String> leadingOn = new HashSet<>();
 
     private final Set<Configuration> tried = new HashSet<>();
@@ -38,7 +53,9 @@ final class Linearizability {
     private record Configuration(BitSet done, String value) {}
 
     /**
-     * @param only whether nothing else need be tried in its place
+     * One step on the search path.
+     *
+     * @param forced whether backtracking can skip the alternatives to this step
      */
     private record Choice(int operation, String before, boolean only) {}
 
@@ -58,7 +75,7 @@ final class Linearizability {
             }
         }
         while (operations.stream().anyMatch(this::leadsOn)) {
-            // Until no swap adds what it expects.
+            // Repeat until the set of prerequisite values reaches a fixed point.
         }
     }
 
@@ -79,22 +96,25 @@ final class Linearizability {
     }
 
     /**
-     * Whether {@code history} has such an order, for a register that was absent at first.
+     * Returns whether {@code history} is linearizable for a register that is initially absent.
      *
-     * @throws IllegalStateException when the search takes too long to tell
+     * @throws IllegalStateException if the search exceeds its step limit
      */
     static boolean holds(List<Operation> history) {
         return new Linearizability(history).search();
     }
 
-    /** A loop and no recursion: a history may be longer than a thread's stack. */
+    /**
+     * Runs the depth-first search. It is iterative because a long history would overflow the stack.
+     */
     private boolean search() {
         var path = new ArrayList<Choice>();
         String value = Operation.ABSENT;
         int from = 0;
         while (!isExplained()) {
             if (++steps > MOST_STEPS) {
-                throw new IllegalStateException("undecided after " + steps + " steps");
+                throw new IllegalStateException(
+                        "linearizability check gave up after " + steps + " steps");
             }
             Optional<Choice> next = nextAfter(from, value);
             if (next.isPresent()) {
@@ -120,7 +140,10 @@ final class Linearizability {
         return true;
     }
 
-    /** Calls without an answer need never have happened. */
+    /**
+     * Returns whether all completed operations are linearized. Indeterminate operations may never
+     * have taken effect.
+     */
     private boolean isExplained() {
         for (int i = done.nextClearBit(0); i < operations.size(); i = done.nextClearBit(i + 1)) {
             if (operations.get(i).returned() != Long.MAX_VALUE) {
@@ -131,7 +154,8 @@ final class Linearizability {
     }
 
     /**
-     * The next call from {@code from} on that may come now and leads to something not tried yet.
+     * Returns the next operation, starting at index {@code from}, that can be linearized now and
+     * leads to an unvisited configuration.
      */
     private Optional<Choice> nextAfter(int from, String value) {
         int end = callable();
@@ -145,8 +169,8 @@ final class Linearizability {
         }
         Optional<Integer> finder = firstUndone(finders, value);
         if (finder.isPresent()) {
-            // It has to come before the value is left: a read would have come above, so this is a
-            // swap, or it can't come yet.
+            // This operation must be linearized before the value changes. An eligible read would
+            // have been chosen above, so it is either a swap or not eligible yet.
             return finder.get() >= from
                             && finder.get() < end
                             && after(operations.get(finder.get()), value).isPresent()
@@ -185,9 +209,9 @@ final class Linearizability {
     }
 
     /**
-     * Whether a call without an answer could explain anything that is still to be explained: its
-     * value is found by a call to come, or it makes a swap fail that would find what it expects.
-     * The others would only double the search, each of them.
+     * Returns whether an indeterminate operation could explain a remaining result: its value is
+     * observed later or is a prerequisite of an observed value, or it makes a rejected swap fail.
+     * Any other indeterminate operation would only double the search space.
      */
     private boolean isWanted(Operation unanswered, String value) {
         String written =
@@ -201,7 +225,10 @@ final class Linearizability {
                 || leadingOn.contains(written);
     }
 
-    /** Behind the last call that began before any of those to come has returned. */
+    /**
+     * Returns the exclusive end index of the operations that can be linearized next, which are
+     * those invoked before any remaining operation returned.
+     */
     private int callable() {
         long first = Long.MAX_VALUE;
         int i = done.nextClearBit(0);
@@ -212,7 +239,10 @@ final class Linearizability {
         return Math.min(i, operations.size());
     }
 
-    /** The value after this call found {@code value}, or nothing when its answer contradicts. */
+    /**
+     * Returns the value after applying the operation to a register that contains {@code value}, or
+     * empty if the operation's result contradicts that value.
+     */
     static Optional<String> after(Operation operation, String value) {
         return switch (operation.action()) {
             case Operation.Action.Read read ->

@@ -92,7 +92,10 @@ final class LinearizabilityTest {
                 .isTrue();
     }
 
-    /** Five callers on a real register hold; one read made stale does not. */
+    /**
+     * Verifies that a long concurrent history of a correct register is accepted, and is rejected
+     * after a stale read is added.
+     */
     @Test
     void longHistoriesAreDecided() {
         long seed = Long.getLong("registry.seed", 1);
@@ -102,7 +105,7 @@ final class LinearizabilityTest {
         assertThat(Linearizability.holds(history)).as("seed %d", seed).isFalse();
     }
 
-    /** What the search leaves out must not change what it says. */
+    /** Verifies that pruning does not change the result of the search. */
     @Test
     void agreesWithTryingEveryOrder() {
         long seed = Long.getLong("registry.seed", 1);
@@ -119,7 +122,10 @@ final class LinearizabilityTest {
         assertThat(holding).isBetween(2_000, 18_000);
     }
 
-    /** Few values and wild answers, so that both kinds come up. */
+    /**
+     * Returns a short history with few values and random results, so that both linearizable and
+     * non-linearizable histories occur.
+     */
     private static List<Operation> shortHistory(Random random) {
         var history = new ArrayList<Operation>();
         int count = 2 + random.nextInt(5);
@@ -169,7 +175,10 @@ final class LinearizabilityTest {
         return false;
     }
 
-    /** Calls of five callers take effect at a moment between call and return. */
+    /**
+     * Returns a linearizable history of overlapping operations, each of which takes effect between
+     * its invocation and its response.
+     */
     private static List<Operation> randomHistory(Random random, int count) {
         var history = new ArrayList<Operation>();
         String value = "";

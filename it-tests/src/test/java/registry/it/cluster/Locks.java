@@ -18,9 +18,14 @@ import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 
 /**
- * Callers at every agent compete for one lock, give it back, destroy their session or now and then
- * let it run out. Two never hold it at once, each holder's fencing token is above the one before,
- * and after a session that ended nobody has it within the lock-delay.
+ * A workload in which one worker per agent competes for the same lock. The holder releases the
+ * lock, destroys its session, or occasionally lets the session expire. The workload verifies that:
+ *
+ * <ul>
+ *   <li>two sessions never hold the lock at the same time;
+ *   <li>the fencing token increases with each holder;
+ *   <li>no session acquires the lock during the lock-delay that follows a session invalidation.
+ * </ul>
  */
 final class Locks extends Workload {
     private static final Duration PATIENCE = Duration.ofSeconds(4);
@@ -42,32 +47,35 @@ final class Locks extends Workload {
     private final AtomicLong invalidated = new AtomicLong();
 
     /**
-     * A time in which a caller could rely on the lock, in nanoseconds.
+     * A period in which a worker could rely on holding the lock. Times are {@link System#nanoTime}
+     * values.
      *
-     * @param asked when it asked for it
-     * @param from when it was told that it has it
-     * @param until when it gave it up, or could no longer be sure
-     * @param token the key's ModifyIndex; 0 when the caller could not read it
-     * @param destroyed whether the session ended with it, destroyed or run out
+     * @param requestedAt when the acquire request was sent
+     * @param from when the successful response was received
+     * @param until when the worker gave up the lock, or when its session could have expired if that
+     *     is earlier
+     * @param token the fencing token, which is the key's {@code ModifyIndex}, or 0 if it could not
+     *     be read
+     * @param destroyed whether the period ended because the session was destroyed or left to expire
      */
     record Hold(String session, long asked, long from, long until, long token, boolean destroyed) {}
 
-    /** How a caller gives up the lock. */
+    /** The way in which a worker gives up the lock. */
     private enum Ending {
         RELEASED,
         DESTROYED,
         RUN_OUT
     }
 
-    /** What a caller has between its calls. */
+    /** The state that a worker keeps between iterations. */
     private static final class Caller {
         private final Random random;
         private @Nullable String session;
 
-        /** Until then its session surely lives, unless its node is called dead. */
+        /** The earliest time at which the session's TTL can expire. */
         private long sureUntil;
 
-        /** May hold the lock without anybody knowing, until it ends. */
+        /** A session that may still hold the lock after a failed request, and must be destroyed. */
         private @Nullable String abandoned;
 
         Caller(Random random) {
@@ -76,8 +84,10 @@ final class Locks extends Workload {
     }
 
     /**
-     * @param name of the lock; callers of another one do not meet these
-     * @param pace until a caller that was refused asks again
+     * Creates a workload with one worker per agent.
+     *
+     * @param name the name of the lock; workloads with different names are independent
+     * @param retryDelay the pause after a failed attempt to acquire the lock
      */
     Locks(String name, List<URI> agents, long seed, Duration pace) {
         super(PATIENCE.multipliedBy(4));
@@ -93,7 +103,9 @@ final class Locks extends Workload {
         return holds.size();
     }
 
-    /** Sessions that ended with the lock in their hands. */
+    /**
+     * Returns the number of sessions that were destroyed or left to expire while holding the lock.
+     */
     long invalidated() {
         return invalidated.get();
     }
@@ -113,7 +125,8 @@ final class Locks extends Workload {
             }
             hold(client, caller, session, asked);
         } catch (IOException unanswered) {
-            // Perhaps it holds the lock, and does not know.
+            // The outcome is unknown, so the session may hold the lock. Destroy it in the next
+            // iteration.
             if (caller.session != null) {
                 caller.abandoned = caller.session;
                 caller.session = null;
@@ -122,7 +135,10 @@ final class Locks extends Workload {
         }
     }
 
-    /** One that has half its time before it. */
+    /**
+     * Returns a session with at least half of its TTL remaining, creating or renewing it if
+     * necessary.
+     */
     private static String session(RegistryClient client, Caller caller)
             throws IOException, InterruptedException {
         long now = System.nanoTime();
@@ -171,7 +187,9 @@ final class Locks extends Workload {
         return number % ONE_IS_DESTROYED_OF == 0 ? Ending.DESTROYED : Ending.RELEASED;
     }
 
-    /** 0 when it can't be had in time. */
+    /**
+     * Returns the fencing token, or 0 if the read fails or the session no longer holds the lock.
+     */
     private long token(RegistryClient client, String session) throws InterruptedException {
         try {
             var answer = client.get(key + "?consistent", PATIENCE);
@@ -182,7 +200,7 @@ final class Locks extends Workload {
                 }
             }
         } catch (IOException unanswered) {
-            // Without a token, then.
+            // The fencing token is not checked for this holder.
         }
         return 0;
     }
@@ -214,13 +232,15 @@ final class Locks extends Workload {
             Hold before = byTime.get(i - 1);
             Hold after = byTime.get(i);
             if (after.from() < before.until()) {
-                violations.add("two held the lock at once: " + before + " and " + after);
+                violations.add(
+                        "two sessions held the lock at the same time: " + before + " and " + after);
             } else if (before.token() != 0
                     && after.token() != 0
                     && after.token() <= before.token()) {
-                violations.add("the fencing token did not grow: " + before + " and " + after);
+                violations.add("the fencing token did not increase: " + before + " and " + after);
             } else if (before.destroyed() && after.from() - before.until() < LOCK_DELAY.toNanos()) {
-                violations.add("the lock-delay was cut short: " + before + " and " + after);
+                violations.add(
+                        "the lock was acquired during the lock-delay: " + before + " and " + after);
             }
         }
         return violations;

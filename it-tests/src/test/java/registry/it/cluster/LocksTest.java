@@ -20,7 +20,7 @@ final class LocksTest {
         assertThat(Locks.violations(List.of(hold(0, 10, 5, false), hold(9, 20, 6, false))))
                 .singleElement()
                 .asString()
-                .contains("at once");
+                .contains("at the same time");
     }
 
     @Test
@@ -28,7 +28,7 @@ final class LocksTest {
         assertThat(Locks.violations(List.of(hold(0, 10, 5, false), hold(11, 20, 5, false))))
                 .singleElement()
                 .asString()
-                .contains("did not grow");
+                .contains("did not increase");
     }
 
     @Test
@@ -36,7 +36,7 @@ final class LocksTest {
         assertThat(Locks.violations(List.of(hold(0, 10, 5, true), hold(900, 910, 6, false))))
                 .singleElement()
                 .asString()
-                .contains("cut short");
+                .contains("during the lock-delay");
     }
 
     private static Hold hold(long fromMillis, long untilMillis, long token, boolean destroyed) {

@@ -35,9 +35,10 @@ import registry.it.Ports;
 import registry.it.Soak;
 
 /**
- * Three servers, two client agents, HAProxy and its companion, while keys, registrations, sessions
- * and results of checks change all the time. What a process holds must not rise, and no request
- * through HAProxy fails. {@code target/long-run.csv} has the figures.
+ * Checks for resource leaks. Runs three servers, two client agents, HAProxy and {@code
+ * registry-haproxy} while keys, registrations, sessions and check results change continuously. The
+ * resource usage of each process must not grow, and no request may fail. The samples are written to
+ * {@code target/long-run.csv}.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
@@ -60,7 +61,7 @@ final class LongRunIT {
                 for (Node node : cluster.nodes()) {
                     holdings.watch(node.name(), node.agent().pid(), node.agent().dataDir());
                 }
-                holdings.watch("companion", companion.pid(), folder.resolve("data"));
+                holdings.watch("registry-haproxy", companion.pid(), folder.resolve("data"));
                 long haproxy = companion.children().findFirst().orElseThrow().pid();
                 holdings.watch("haproxy", haproxy, folder.resolve("none"));
                 keepBusy(cluster);
@@ -79,12 +80,12 @@ final class LongRunIT {
                 backends.forEach(backend -> backend.stop(0));
             }
         }
-        System.out.println("long run: failed calls: " + failures);
+        System.out.println("long run: failed requests: " + failures);
         assertThat(holdings.risen()).isEmpty();
         assertThat(failures).isEmpty();
     }
 
-    /** The file is written each time: a run that is cut off leaves what it has measured. */
+    /** Takes a sample and rewrites the CSV file, so that an aborted run keeps its measurements. */
     private static void sample(ResourceUsage holdings) {
         holdings.take();
         try {
@@ -145,7 +146,7 @@ final class LongRunIT {
         return companion;
     }
 
-    /** Some thirty calls a second, by all agents in turn. */
+    /** Starts a load of about 25 requests per second, spread over all agents and HAProxy. */
     private void keepBusy(Cluster cluster) {
         List<Node> nodes = cluster.nodes();
         List<Node> clients = cluster.clients();
@@ -204,7 +205,7 @@ final class LongRunIT {
         every(100, "request through HAProxy", n -> web.get("/", ASK));
     }
 
-    /** A call of a number, each time with the next one. */
+    /** A periodic request that is parameterized by its sequence number. */
     private interface Call {
         RegistryClient.Response make(int number) throws IOException, InterruptedException;
     }

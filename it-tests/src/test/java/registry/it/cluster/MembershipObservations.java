@@ -15,7 +15,9 @@ import java.util.regex.Pattern;
 import registry.it.Cluster;
 import registry.it.Node;
 
-/** What nodes say of each other's lives. */
+/**
+ * Observes how nodes see each other's gossip status, through the members API and the agents' logs.
+ */
 final class MembershipObservations {
     static final int ALIVE = 1;
     static final int LEFT = 3;
@@ -24,7 +26,10 @@ final class MembershipObservations {
     private static final Duration ASK = Duration.ofSeconds(2);
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** For each node that is asked: a hundred that answer all the time have no time for gossip. */
+    /**
+     * The polling interval per observer. The interval grows with the number of observers so that
+     * polling does not starve gossip of CPU in a large cluster.
+     */
     private static final Duration PAUSE = Duration.ofMillis(5);
 
     private static final Pattern GONE =
@@ -39,7 +44,10 @@ final class MembershipObservations {
         forgetLogs();
     }
 
-    /** The status that a node gives another; 0 when it knows nothing. */
+    /**
+     * Returns the status of member {@code name} as seen by {@code observer}: 0 if the member is
+     * unknown, or -1 if the request fails.
+     */
     static int statusOf(Node seenBy, String name) {
         try {
             for (JsonNode member :
@@ -58,7 +66,11 @@ final class MembershipObservations {
     }
 
     /**
-     * How long it takes from {@code since} until each of these nodes gives the other this status.
+     * Waits until every observer reports the given status for member {@code name}.
+     *
+     * @param sinceNanos the {@link System#nanoTime} from which the result and the 60-second timeout
+     *     are measured
+     * @return the time until the last observer reported the status
      */
     static Duration untilAllSee(Collection<Node> seers, String name, int status, long since)
             throws InterruptedException {
@@ -83,13 +95,17 @@ final class MembershipObservations {
         }
         if (seen.size() < seers.size()) {
             throw new AssertionError(
-                    "not all give %s status %d, only %s".formatted(name, status, seen.keySet()));
+                    "timed out waiting for all observers to see %s with status %d; seen only by %s"
+                            .formatted(name, status, seen.keySet()));
         }
         return Duration.ofNanos(
                 seen.values().stream().mapToLong(Long::longValue).max().orElse(since) - since);
     }
 
-    /** Who of the cluster's nodes were called dead since the last call, and how often, by name. */
+    /**
+     * Returns how often each member was logged as failed or left, by name, counting the log lines
+     * that all nodes have written since the previous call or since this object was created.
+     */
     Map<String, Integer> calledDead() {
         Map<String, Integer> dead = new TreeMap<>();
         for (Node node : cluster.nodes()) {

@@ -33,13 +33,16 @@ import registry.it.cluster.Nemesis.Durations;
  */
 @ExtendWith(NodeLogs.class)
 final class MixedFaultsIT {
-    /** A wake-up within this is not lost; the queries are held for 40 s. */
+    /**
+     * The time within which a blocking query must wake up. It is shorter than the queries' wait
+     * time of 40 s, so a lost wakeup is detected.
+     */
     private static final Duration WAKE_UP = Duration.ofSeconds(30);
 
     /**
      * The timing of a run.
      *
-     * @param pace the pause between two requests of a workload
+     * @param requestInterval the pause between two requests of a workload
      * @param deadline how long discovery may take to converge
      * @param ageTolerance by how much a stale response may understate its age
      */
@@ -85,7 +88,9 @@ final class MixedFaultsIT {
     }
 
     /**
-     * @param more decides from the number of injected faults whether to inject another
+     * Runs all workloads while injecting faults, and asserts that there are no violations.
+     *
+     * @param shouldContinue decides from the number of injected faults whether to inject another
      */
     private static void mix(
             Cluster.Builder plan, List<Fault> faults, IntPredicate more, Timing timing)
@@ -99,7 +104,7 @@ final class MixedFaultsIT {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Assumptions.assumeTrue(
                     cluster.hasClocks() || !faults.contains(Fault.WRONG_CLOCKS),
-                    "no C compiler here, so no clocks");
+                    "clock faults require a C compiler");
             List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
             var weather = new ActiveFaults();
             try (var registers = new Registers(agents, seed, pace);
@@ -162,8 +167,10 @@ final class MixedFaultsIT {
                     workload.stop();
                 }
                 System.out.printf(
-                        "%smix: %d calls on registers, %d acknowledged, %d holds of locks, %d of them ended by their session, "
-                                + "%d rounds of watchers, %d looks for the dead, %d rejected writes, %d discovery responses, seed %d%n",
+                        "%smix: %d register operations, %d acknowledged writes, %d lock "
+                                + "acquisitions (%d ended by session invalidation), %d watch rounds, %d "
+                                + "failure detection polls, %d rejected writes, %d discovery responses, "
+                                + "seed %d%n",
                         maker.figures(),
                         registers.answered(),
                         acknowledged.count(),
@@ -179,7 +186,7 @@ final class MixedFaultsIT {
                     violations.addAll(workload.violations());
                 }
                 if (!cluster.unexpectedlyExitedNodes().isEmpty()) {
-                    violations.add(cluster.unexpectedlyExitedNodes() + " ended by themselves");
+                    violations.add(cluster.unexpectedlyExitedNodes() + " exited unexpectedly");
                 }
                 violations.addAll(Replicas.differences(cluster));
                 assertThat(violations).as("seed %d", seed).isEmpty();
@@ -197,7 +204,10 @@ final class MixedFaultsIT {
         }
     }
 
-    /** A lost wake-up shows when nothing else happens. */
+    /**
+     * Waits for three more watch rounds without faults, because a lost wakeup is only detected
+     * while no fault is active.
+     */
     private static void awaitRounds(Watchers watchers) {
         long rounds = watchers.rounds();
         await().pollDelay(Duration.ZERO)

@@ -38,7 +38,10 @@ final class Nemesis {
     private static final Duration HEALED = Duration.ofSeconds(180);
     private static final Duration WRITABLE = Duration.ofSeconds(60);
 
-    /** Where all were dead: with the start of all of them, on whatever machine this is. */
+    /**
+     * The write timeout after a loss of quorum. It includes restarting all agents, which can be
+     * slow on an overloaded host.
+     */
     private static final Duration WRITABLE_AGAIN = Duration.ofSeconds(180);
 
     private static final Duration TRY = Duration.ofMillis(100);
@@ -70,11 +73,11 @@ final class Nemesis {
     private volatile String pulse = "";
 
     /**
-     * How long faults are held.
+     * The durations for which faults stay active.
      *
      * @param maxRandom the upper bound of the random duration of a fault
-     * @param discoveryFault the duration of a fault that {@link Fault#targetsDiscovery}, which is
-     *     then held further until discovery has converged
+     * @param discoveryFault the minimum duration of a fault that {@link Fault#targetsDiscovery};
+     *     such a fault also stays active until discovery has converged
      */
     record Durations(Duration maxRandom, Duration discoveryFault) {}
 
@@ -133,7 +136,10 @@ final class Nemesis {
         weather.calm();
     }
 
-    /** Half of the general faults end at a random time, possibly before they have been detected. */
+    /**
+     * Keeps the fault active and measures its effects. Half of the faults that do not target
+     * discovery end at a random time, possibly before they have been detected.
+     */
     private void hold(Fault trouble, List<Node> victims) {
         long began = System.nanoTime();
         Duration duration =
@@ -313,7 +319,7 @@ final class Nemesis {
         return () -> lost.forEach(Node::spawn);
     }
 
-    /** The second cluster has its server or one of its clients at the victim's address. */
+    /** Kills the victim and starts the server or a client of a second cluster at its address. */
     private void reuseAddress(Node victim) {
         victim.kill();
         if (random.nextBoolean()) {
@@ -368,7 +374,10 @@ final class Nemesis {
                 });
     }
 
-    /** The database allocates ahead: only much data makes it ask a full disk for more. */
+    /**
+     * Writes large values through an unaffected node. RocksDB preallocates disk space, so only a
+     * large amount of data makes it notice a full disk.
+     */
     private void writeMuch(List<Node> victims) {
         Node well = any(others(victims));
         for (int i = 0; i < LARGE_VALUES; i++) {
@@ -420,7 +429,7 @@ final class Nemesis {
                                 written.countDown();
                             }
                         } catch (IOException notYet) {
-                            // The next one may.
+                            // A later attempt may succeed.
                         } catch (InterruptedException e) {
                             Thread.currentThread().interrupt();
                         }
@@ -434,7 +443,7 @@ final class Nemesis {
                 throw new IllegalStateException("interrupted", e);
             }
         }
-        violations.add("no write for " + limit + " in " + trouble);
+        violations.add("no write succeeded within " + limit + " during " + trouble);
         return limit.toNanos();
     }
 
@@ -463,12 +472,17 @@ final class Nemesis {
                     assertThat(deaths.dead()).as("failed nodes in the catalog").isEmpty();
                     for (Node node : cluster.nodes()) {
                         assertThat(node.agent().isReady()).as("%s is ready", node).isTrue();
-                        assertThat(hasCaughtUp(node)).as("%s has %s", node, pulse).isTrue();
+                        assertThat(hasCaughtUp(node))
+                                .as("%s has replicated %s", node, pulse)
+                                .isTrue();
                     }
                 });
     }
 
-    /** On a busy machine a server that was killed applies its log for a minute. */
+    /**
+     * Returns whether a stale read on the node finds the last acknowledged probe write. On an
+     * overloaded host, a restarted server can take a minute to replay its log.
+     */
     private boolean hasCaughtUp(Node node) {
         try {
             return node.client().get(pulse + "?stale", PATIENCE).isOk();
@@ -481,12 +495,13 @@ final class Nemesis {
     }
 
     /**
-     * Does what a supervisor does. An agent whose write failed ends itself, also some time after
-     * the disk has room again: the database reports the failure to the next writer.
+     * Restarts agents that have exited, as a supervisor would. An agent exits after a failed disk
+     * write. This can happen after space has been freed, because RocksDB reports the failure to the
+     * next writer.
      */
     private void restartEnded() {
         for (Node node : cluster.unexpectedlyExitedNodes()) {
-            System.out.println(node + " has ended itself");
+            System.out.println(node + " has exited and is being restarted");
             node.spawn();
         }
     }
@@ -499,12 +514,15 @@ final class Nemesis {
         return TimeUnit.NANOSECONDS.toMillis(nanos);
     }
 
-    /** What went wrong, in words. */
+    /** Returns a description of each violation found while injecting faults. */
     List<String> violations() {
         return List.copyOf(violations);
     }
 
-    /** A line for each kind of trouble: how often, and the median and the longest of its times. */
+    /**
+     * Returns one line per fault type with the number of injections and the median and maximum of
+     * each measured delay.
+     */
     String figures() {
         var lines = new StringBuilder();
         healedAfter.forEach((trouble, healed) ->

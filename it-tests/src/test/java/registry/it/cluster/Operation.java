@@ -1,29 +1,35 @@
 package registry.it.cluster;
 
 /**
- * One call on a register, as its caller saw it. Every written value is written once, so that a
- * value names the write it comes from.
+ * One operation on a register, as observed by its client. Every value is written only once, so a
+ * value identifies the write that produced it.
  *
- * @param called when it began, in nanoseconds
- * @param returned when its answer was there; {@link Long#MAX_VALUE} when none came
+ * @param called when the operation was invoked, in nanoseconds
+ * @param returned when the response arrived, in nanoseconds, or {@link Long#MAX_VALUE} if the
+ *     outcome is unknown
  */
 record Operation(Action action, long called, long returned) {
-    /** A value of a register; absent is the empty string. */
+    /** The value of a register whose key does not exist. */
     static final String ABSENT = "";
 
-    /** What was asked and answered. */
+    /** The request and its result. */
     sealed interface Action {
-        /** Found {@code value}. */
+        /** A read that returned {@code value}. */
         record Read(String value) implements Action {}
 
-        /** Acknowledged or, without an answer, perhaps done. */
+        /**
+         * A write of {@code value}. If it was not acknowledged, it may or may not have been
+         * applied.
+         */
         record Write(String value) implements Action {}
 
-        /** Found {@code expected} there or not, and wrote {@code value} only if so. */
+        /**
+         * A check-and-set that writes {@code value} only if the register contains {@code expected}.
+         */
         record Swap(String expected, String value, Outcome outcome) implements Action {}
     }
 
-    /** How a swap ended. */
+    /** The outcome of a check-and-set. */
     enum Outcome {
         DONE,
         REFUSED,

@@ -18,7 +18,10 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** What agents have registered stays registered; {@link GossipIT} has what becomes of members. */
+/**
+ * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@link GossipIT} tests
+ * how membership changes reach the catalog.
+ */
 @ExtendWith(NodeLogs.class)
 final class ReconciliationIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -70,10 +73,12 @@ final class ReconciliationIT {
                         "{\"Node\":\"c1\",\"CheckID\":\"serfHealth\"}",
                         "{\"Node\":\"c1\"}")) {
             put(c2, "/v1/catalog/deregister", removed);
-            // Without a watch on its own node it would be up to a minute.
+            // The agent watches its own node in the catalog. Without that watch, the repair could
+            // take up to a minute.
             long back = millisUntil(Duration.ofSeconds(30), this::isWhole);
             System.out.printf(
-                    "%s removed behind the agent's back: there again after %d ms%n", removed, back);
+                    "%s deregistered through the catalog API: restored after %d ms%n",
+                    removed, back);
         }
         put(c1, "/v1/agent/service/deregister/kept", "");
     }
@@ -84,7 +89,7 @@ final class ReconciliationIT {
         assertThat(passing.get(0).get("Checks")).hasSize(2);
     }
 
-    /** Without any server the agents acknowledge registrations too. */
+    /** Also verifies that agents acknowledge registrations while no server is running. */
     @Test
     void anAcknowledgedRegistrationOutlivesTheCrashOfAll() throws Exception {
         register("sworn-1");
@@ -107,7 +112,9 @@ final class ReconciliationIT {
                                                 "c2 sworn-1",
                                                 "c2 sworn-2"));
         System.out.printf(
-                "all killed and started: registrations there %d ms after they were ready%n", there);
+                "restart of all nodes: registrations were in the catalog %d ms after "
+                        + "the agents were ready%n",
+                there);
         for (Node node : cluster.clients()) {
             put(node, "/v1/agent/service/deregister/sworn-1", "");
             put(node, "/v1/agent/service/deregister/sworn-2", "");

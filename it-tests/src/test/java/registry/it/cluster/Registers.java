@@ -20,9 +20,10 @@ import registry.it.cluster.Operation.Action;
 import registry.it.cluster.Operation.Outcome;
 
 /**
- * Callers at every agent read consistently, write and swap a few keys, each key for so many calls;
- * then every key's history must be linearizable. A call without a clear answer counts as perhaps
- * done.
+ * A workload that sends consistent reads, writes and check-and-set operations to a few keys through
+ * every agent, and verifies that the history of each key is linearizable. Keys are replaced
+ * regularly to keep the histories short. A write with an unknown outcome is recorded as possibly
+ * applied.
  */
 final class Registers extends Workload {
     private static final int CALLERS_PER_AGENT = 2;
@@ -41,7 +42,9 @@ final class Registers extends Workload {
     private record Found(String value, long index) {}
 
     /**
-     * @param pace between two calls of one caller
+     * Creates a workload with two workers per agent.
+     *
+     * @param requestInterval the pause between two operations of one worker
      */
     Registers(List<URI> agents, long seed, Duration pace) {
         super(PATIENCE.multipliedBy(3));
@@ -52,12 +55,12 @@ final class Registers extends Workload {
         }
     }
 
-    /** Calls that have a clear answer. */
+    /** Returns the number of operations with a known outcome. */
     long answered() {
         return answered.get();
     }
 
-    /** Keys whose answers contradict each other. */
+    /** Returns a description of each key whose history is not linearizable. */
     @Override
     List<String> violations() {
         return histories.entrySet().stream()
@@ -83,7 +86,7 @@ final class Registers extends Workload {
             var answer = client.get("/v1/kv/" + key + "?consistent", PATIENCE);
             long returned = System.nanoTime();
             if (answer.status() != 200 && answer.status() != 404) {
-                throw new IOException("no answer: " + answer.status());
+                throw new IOException("read failed with status " + answer.status());
             }
             var found = new Found(Operation.ABSENT, 0);
             if (answer.status() == 200) {
@@ -94,7 +97,7 @@ final class Registers extends Workload {
             note(key, new Action.Read(found.value()), called, returned);
             return found;
         } catch (IOException unanswered) {
-            // A read without an answer says nothing.
+            // A failed read provides no information, so it is left out of the history.
             LockSupport.parkNanos(PAUSE.toNanos());
             return new Found(Operation.ABSENT, -1);
         }
@@ -125,7 +128,7 @@ final class Registers extends Workload {
         note(key, new Action.Swap(found.value(), value, outcome), called, returned);
     }
 
-    /** The answer's text, or nothing when it is not clear what has happened. */
+    /** Returns the response body, or an empty string if the outcome of the write is unknown. */
     private static String put(RegistryClient client, String key, String value)
             throws InterruptedException {
         try {
@@ -134,7 +137,7 @@ final class Registers extends Workload {
                 return answer.text().strip();
             }
         } catch (IOException unanswered) {
-            // Perhaps done.
+            // The write may have been applied.
         }
         LockSupport.parkNanos(PAUSE.toNanos());
         return "";

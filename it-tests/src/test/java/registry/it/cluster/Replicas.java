@@ -13,7 +13,7 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.it.Cluster;
 import registry.it.Node;
 
-/** Whether all servers hold the same, once nobody writes any more. */
+/** Checks that all servers have the same state after writes have stopped. */
 final class Replicas {
     private static final Duration SOON = Duration.ofSeconds(60);
     private static final Duration PATIENCE = Duration.ofSeconds(10);
@@ -28,7 +28,10 @@ final class Replicas {
 
     private Replicas() {}
 
-    /** What differs between the servers of {@code cluster}, in words. */
+    /**
+     * Waits up to 60 seconds for the servers to return identical responses to stale reads. Returns
+     * a description of each remaining difference, or an empty list if there is none.
+     */
     static List<String> differences(Cluster cluster) {
         try {
             Awaitility.await()
@@ -56,13 +59,16 @@ final class Replicas {
         return different;
     }
 
-    /** Index, length and sum of an answer. */
+    /**
+     * Returns the status, index, length and checksum of a response, followed by the body if it is
+     * short.
+     */
     private static String answer(Node server, String question) {
         try {
             var answer = server.client().get(question, PATIENCE);
             var sum = new CRC32();
             sum.update(answer.body());
-            return "%d index %d, %d bytes, sum %08x%s"
+            return "%d index %d, %d bytes, checksum %08x%s"
                     .formatted(
                             answer.status(),
                             answer.index().orElse(0),

@@ -15,15 +15,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.it.ProcessStats;
 
-/** What processes hold over time: memory, open files, threads and disk. */
+/**
+ * Samples the memory, open files, threads and disk usage of processes over time to detect leaks.
+ */
 final class ResourceUsage {
     private final long begin = System.nanoTime();
     private final Map<String, Watched> processes = new LinkedHashMap<>();
 
-    /** Samples of one process, each with a value for every {@link Figure}. */
+    /** The samples of one process, each with a value for every {@link Metric}. */
     private record Watched(long pid, Path data, List<long[]> samples) {}
 
-    /** What is measured, and the growth that is no fault. */
+    /** A measured resource and the absolute growth that is tolerated. */
     private enum Figure {
         MEMORY("memory (MB)", 12),
         FILES("open files", 15),
@@ -40,7 +42,9 @@ final class ResourceUsage {
     }
 
     /**
-     * @param data the folder whose files are its disk
+     * Adds a process to be sampled.
+     *
+     * @param dataDir the directory whose total size counts as the disk usage of the process
      */
     void watch(String name, long pid, Path data) {
         processes.put(name, new Watched(pid, data, new ArrayList<>()));
@@ -64,7 +68,11 @@ final class ResourceUsage {
         }
     }
 
-    /** What was higher in the last third than in the second: caches and pools fill in the first. */
+    /**
+     * Returns a description of each metric whose peak in the last third of the run exceeds its peak
+     * in the second third by more than the tolerance and by more than 10%. The first third is
+     * ignored because caches and pools are still filling.
+     */
     synchronized List<String> risen() {
         var risen = new ArrayList<String>();
         processes.forEach((name, process) -> {
@@ -73,7 +81,9 @@ final class ResourceUsage {
                 long before = most(process.samples.subList(third, 2 * third), figure);
                 long after = most(process.samples.subList(2 * third, 3 * third), figure);
                 if (after > before + Math.max(figure.tolerated, before / 10)) {
-                    risen.add("%s of %s: %d, then %d".formatted(figure.title, name, before, after));
+                    risen.add(
+                            "%s of %s grew from %d to %d"
+                                    .formatted(figure.title, name, before, after));
                 }
             }
         });
@@ -112,7 +122,7 @@ final class ResourceUsage {
         }
     }
 
-    /** Files may go while they are counted. */
+    /** Returns the total size of the files under a directory, or 0 if it does not exist. */
     private static long bytes(Path folder) {
         if (!Files.isDirectory(folder)) {
             return 0;
@@ -122,7 +132,7 @@ final class ResourceUsage {
             try {
                 sum += Files.isDirectory(file) ? bytes(file) : Files.size(file);
             } catch (NoSuchFileException e) {
-                // Deleted meanwhile.
+                // The file was deleted after the directory was listed.
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

@@ -28,8 +28,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Three servers, and two that come later, through all that may happen to them. Each test begins and
- * ends with three that are well. {@link MixedFaultsIT} has the sudden faults.
+ * Tests changes to the Raft configuration with three initial servers and two that join later. Each
+ * test starts and ends with three healthy voters. {@link MixedFaultsIT} tests random faults.
  */
 @ExtendWith(NodeLogs.class)
 final class ServersIT {
@@ -83,7 +83,7 @@ final class ServersIT {
         String before = raftId(wiped);
         wiped.kill();
         wiped.wipe();
-        // It could begin a cluster of its own.
+        // With this setting, the wiped server could bootstrap a separate cluster.
         wiped.agent().reconfigure("bootstrap_expect", 1);
         wiped.restart();
         await().atMost(LONG).until(() -> voters(leader).equals(addresses(founders())));
@@ -211,7 +211,10 @@ final class ServersIT {
                                         assertThat(voters(node)).isEqualTo(addresses(nodes))));
     }
 
-    /** As this server knows them; none while it does not answer. */
+    /**
+     * Returns the voters' addresses as reported by this server, or an empty set if the request
+     * fails.
+     */
     private static Set<String> voters(Node node) {
         try {
             var voters = new TreeSet<String>();
@@ -266,7 +269,7 @@ final class ServersIT {
         }
     }
 
-    /** Empty text for whatever is no answer. */
+    /** Returns the response body, or an empty string if the request fails. */
     private static String text(Node node, String path) {
         try {
             var answer = node.client().get(path, ASK);
@@ -278,7 +281,7 @@ final class ServersIT {
         }
     }
 
-    /** Waits until one of these has acknowledged a write. */
+    /** Waits until one of the nodes has acknowledged a write. */
     private static void untilWritten(List<Node> over) {
         await().pollInSameThread()
                 .pollDelay(Duration.ZERO)

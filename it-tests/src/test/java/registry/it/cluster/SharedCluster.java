@@ -5,12 +5,12 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Three servers and two clients, their gossip encrypted, for all tests of this JVM that ask. Who
- * uses it may kill, freeze and cut off nodes, and uses names of its own for what it registers and
- * writes.
+ * A cluster of three servers and two clients with encrypted gossip, shared by the tests in this
+ * JVM. A test may kill, freeze and partition nodes. It must use unique names for the services and
+ * keys that it writes.
  */
 final class SharedCluster {
-    /** The key of its gossip. */
+    /** The gossip encryption key. */
     static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
     private static final int SIZE = 5;
@@ -19,7 +19,10 @@ final class SharedCluster {
 
     private SharedCluster() {}
 
-    /** Started by the first call; each call returns when all nodes run and know each other. */
+    /**
+     * Returns the cluster, which is started on the first call. Removes network faults, resumes or
+     * restarts all nodes, and blocks until all of them are ready and see each other.
+     */
     static synchronized Cluster whole() {
         Cluster shared = cluster;
         if (shared == null) {

@@ -16,8 +16,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * A server that was away for longer than the others' logs reach back gets a snapshot: whoever waits
- * there is woken, and no index goes back.
+ * Verifies that a server installs a snapshot after it has fallen behind the leader's compacted log.
+ * Its blocking queries must wake up, and no index may decrease.
  */
 @ExtendWith(NodeLogs.class)
 final class SnapshotInstallIT {
@@ -66,12 +66,12 @@ final class SnapshotInstallIT {
                 watchers.stop();
                 assertThat(watchers.violations()).isEmpty();
                 assertThat(Replicas.differences(cluster)).isEmpty();
-                System.out.printf("snapshots: %d rounds of watchers%n", watchers.rounds());
+                System.out.printf("snapshot installation: %d watch rounds%n", watchers.rounds());
             }
         }
     }
 
-    /** Some megabytes of log for one megabyte of state. */
+    /** Writes 8 MB to the Raft log, which results in 1 MB of state. */
     private static void fillLog(Node leader) throws Exception {
         var random = new Random(1);
         for (int i = 0; i < 80; i++) {

@@ -13,9 +13,10 @@ import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 
 /**
- * Two watchers at every agent hold queries for one key, one of them of whatever server is asked,
- * and the key is written only when all have seen the last value: so a lost wake-up is not hidden by
- * the next write. No watcher may be told an index below the one it has.
+ * A workload that detects lost wakeups of blocking queries. Two watchers per agent watch the same
+ * key, one in the default and one in the stale consistency mode. The key is written again only
+ * after all watchers have seen the previous value, so a later write cannot hide a lost wakeup. The
+ * index that a watcher receives must never decrease.
  */
 final class Watchers extends Workload {
     private static final Duration WAIT = Duration.ofSeconds(40);
@@ -45,13 +46,15 @@ final class Watchers extends Workload {
 
         @Override
         public String toString() {
-            return "the watcher at " + agent + consistency;
+            return "watcher on " + agent + consistency;
         }
     }
 
     /**
-     * @param limit from the acknowledgement of a write, or from the end of trouble, to the moment
-     *     when every watcher must have seen it
+     * Creates a workload that writes through the first agent.
+     *
+     * @param wakeupTimeout the time within which every watcher must see a write, measured from its
+     *     acknowledgment or from the end of the last fault, whichever is later
      */
     Watchers(List<URI> agents, ActiveFaults weather, Duration limit) {
         super(Duration.ofMillis(1));
@@ -82,7 +85,7 @@ final class Watchers extends Workload {
                 return;
             }
         } catch (IOException unanswered) {
-            // The same number again: written twice it is no change.
+            // Retry with the same number. Writing the same value twice does not change the key.
         }
         LockSupport.parkNanos(PAUSE.toNanos());
     }
@@ -98,7 +101,7 @@ final class Watchers extends Workload {
                         .forEach(watcher -> {
                             watcher.accused = true;
                             violations.add(
-                                    "%s was not woken for %d in %s"
+                                    "%s did not see value %d within %s"
                                             .formatted(watcher, number, limit));
                         });
                 return;
@@ -117,7 +120,7 @@ final class Watchers extends Workload {
             if (answer.status() == 200 && index >= 0) {
                 if (index < watcher.index) {
                     violations.add(
-                            "%s: index went back from %d to %d"
+                            "%s: index decreased from %d to %d"
                                     .formatted(watcher, watcher.index, index));
                 }
                 watcher.index = index;
@@ -125,7 +128,7 @@ final class Watchers extends Workload {
                 return;
             }
         } catch (IOException unanswered) {
-            // Asked again, with the index that it has.
+            // Retry with the same index.
         }
         LockSupport.parkNanos(UNREACHABLE.toNanos());
     }

@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.List;
 import registry.common.client.RegistryClient;
 
-/** Callers that go on while things break, and a judgement when they are done. */
+/**
+ * A set of workers that send requests in a loop while faults are injected. After the workers have
+ * stopped, {@link #violations} reports whether the responses were correct.
+ */
 abstract class Workload implements AutoCloseable {
     private final List<Runnable> callers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
@@ -15,18 +18,21 @@ abstract class Workload implements AutoCloseable {
     private volatile String token = "";
 
     /**
-     * @param lastCall how long a call may still take when the workload is stopped
+     * Creates a workload with no workers.
+     *
+     * @param stopTimeout how long {@link #stop} waits for a worker's current request before it
+     *     interrupts the worker
      */
     Workload(Duration lastCall) {
         this.lastCall = lastCall;
     }
 
-    /** What one caller does again and again; a failure of the network is its own to handle. */
+    /** One iteration of a worker's loop. It must handle network errors itself. */
     interface Call {
         void on(RegistryClient client) throws InterruptedException;
     }
 
-    /** Adds a caller of this agent. */
+    /** Adds a worker that repeats {@code task} with a client for the given agent. */
     final void caller(URI agent, Call call) {
         callers.add(() -> {
             try (var client = new RegistryClient(agent, token)) {
@@ -34,25 +40,27 @@ abstract class Workload implements AutoCloseable {
                     call.on(client);
                 }
             } catch (InterruptedException stopped) {
-                // Not asked any more.
+                // The workload was stopped.
             }
         });
     }
 
-    /** Starts all callers: on virtual threads, whose calls can be interrupted. */
+    /**
+     * Starts all workers. They run on virtual threads so that their socket I/O can be interrupted.
+     */
     final void start() {
         running = true;
         callers.forEach(caller -> threads.add(Thread.ofVirtual().name("caller").start(caller)));
     }
 
-    /** Lets all callers send this token from now on. */
+    /** Restarts all workers with the given ACL token. */
     final void use(String secret) throws InterruptedException {
         stop();
         token = secret;
         start();
     }
 
-    /** The secret that callers send; empty for none. */
+    /** Returns the ACL token that the workers send, or an empty string if there is none. */
     final String token() {
         return token;
     }
@@ -61,7 +69,10 @@ abstract class Workload implements AutoCloseable {
         return running;
     }
 
-    /** Ends all callers; only what is held on and on is interrupted. */
+    /**
+     * Stops all workers and waits for them. A worker is interrupted only if it exceeds the stop
+     * timeout, as a blocking query does.
+     */
     final void stop() throws InterruptedException {
         running = false;
         for (Thread thread : threads) {
@@ -73,10 +84,13 @@ abstract class Workload implements AutoCloseable {
         threads.clear();
     }
 
-    /** What went wrong, in words; to be asked when all is stopped, healed and ready again. */
+    /**
+     * Returns a description of each violation. Call this after the workload has stopped and the
+     * cluster has recovered.
+     */
     abstract List<String> violations() throws Exception;
 
-    /** Releases the resources of a subclass after all callers have stopped. */
+    /** Releases the resources of a subclass after all workers have stopped. */
     void release() {}
 
     @Override

@@ -25,7 +25,7 @@ import registry.common.client.RegistryClient;
  * can find it open.
  */
 final class WriteOutcomes extends Workload {
-    /** Long enough to receive the outcome of the agent's own retries. */
+    /** A request timeout that is long enough to receive the outcome of the agent's own retries. */
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private static final Duration WRITE_INTERVAL = Duration.ofMillis(400);
@@ -114,7 +114,10 @@ final class WriteOutcomes extends Workload {
         }
     }
 
-    /** Closing the gate invalidates its sessions, so they are recorded first. */
+    /**
+     * Opens and closes the gate once. Closing the gate invalidates its sessions, so they are
+     * recorded first.
+     */
     private void cycleGate(RegistryClient client) throws InterruptedException {
         try {
             setGate(client, "delete", "passing");

@@ -44,7 +44,10 @@ final class WriteTimeoutIT {
         }
     }
 
-    /** A change is logged only when it is complete, so this looks at the leader's threads. */
+    /**
+     * Returns whether the leader's thread dump shows a membership change in progress. The log
+     * cannot be used, because a change is logged only when it is complete.
+     */
     private static boolean isChangingMembers(Node leader) throws Exception {
         String jcmd = System.getProperty("java.home") + "/bin/jcmd";
         Process dump =

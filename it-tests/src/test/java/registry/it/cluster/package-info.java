@@ -1,4 +1,7 @@
-/** Several nodes under faults, and workloads that judge themselves meanwhile. */
+/**
+ * Multi-node integration tests with fault injection, and the workloads that verify correctness
+ * during the faults.
+ */
 @NullMarked
 package registry.it.cluster;
 

@@ -281,16 +281,23 @@ public final class RpcServer implements PeerConnection.Handler {
 
         private final ChunkWriter chunks = new ChunkWriter();
 
-        // Each is interrupted when it is cancelled, but not any more when it has ended.
+        // A FutureTask interrupts its thread when it is canceled, but never after it has
+        // completed.
         private final FutureTask<ApiResponse> reading;
         private final FutureTask<Boolean> writing = new FutureTask<>(this::write, true);
 
-        /** What is sent in pieces; null for a short answer. Of the thread that reads. */
+        /**
+         * The body to send in chunks, or null if the response fits in one frame. Confined to the
+         * read's thread.
+         */
         private @Nullable StreamingBody content;
 
         /**
-         * @param running all of the connection by their numbers, this one until it has ended
-         * @param permit closed then
+         * Creates a read.
+         *
+         * @param running the connection's reads by attempt ID; this read removes itself when it
+         *     ends
+         * @param permit the quota permit, which is released when the read ends
          */
         RemoteRead(
                 PeerConnection.Request request,

@@ -16,7 +16,9 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 final class AclOpTest {
-    /** Servers of several versions apply the same commands. */
+    /**
+     * The encoding must be stable, because servers of different versions apply the same commands.
+     */
     @Test
     void hashesAndRowsAreThoseOfEarlierVersions() {
         var tx = new Tx(State.empty(), 7, 1_000);
@@ -61,7 +63,7 @@ final class AclOpTest {
                         Map.of("acl", 7L, "acl-policies", 7L, "acl-roles", 7L, "acl-tokens", 7L));
     }
 
-    /** The clocks of two datacenters may be hours apart. */
+    /** The wall clocks of two datacenters may be hours apart. */
     @Test
     void copiesLiveAsLongAsTheirTokens() {
         Instant there = Instant.now().plus(Duration.ofHours(5));

@@ -27,7 +27,7 @@ import registry.server.TestServer;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 
-/** A datacenter that copies the tokens of another one. */
+/** Tests ACL replication from a primary to a secondary datacenter. */
 final class AclReplicatorTest {
     private static final String ROOT = "root";
     private static final String RULES = "key_prefix \"\" { policy = \"read\" }";
@@ -38,7 +38,7 @@ final class AclReplicatorTest {
     private TestServer here;
     private Line line;
 
-    /** To the primary; it can be cut. */
+    /** A link to the primary datacenter that a test can cut. */
     private final class Line extends RetryingServerClient implements Datacenters {
         private volatile boolean cut;
 
@@ -80,7 +80,7 @@ final class AclReplicatorTest {
         line = new Line();
     }
 
-    /** With the tokens that always exist. */
+    /** Starts a server and waits until its built-in tokens exist. */
     private static TestServer server(Path dataDir, String management) {
         var config =
                 AclConfig.enabledWith(DefaultPolicy.DENY)
@@ -125,7 +125,7 @@ final class AclReplicatorTest {
         write(at, ROOT, "DELETE /v1/acl/token/", token.path("AccessorID").asText(), "");
     }
 
-    /** What a secret may do here, by the name of its token. */
+    /** Returns whether the secondary datacenter allows the token to read a key. */
     private boolean mayRead(String secret) {
         try {
             var read = ServerRequest.of(KvEndpoint.GET, "a").withToken(secret);
@@ -152,7 +152,7 @@ final class AclReplicatorTest {
         await().until(() -> mayRead(old.path("SecretID").asText()));
         assertThat(mayRead(local.path("SecretID").asText())).isFalse();
 
-        // Made from here it counts at once.
+        // A token that is created through the secondary is usable there immediately.
         JsonNode made = createToken(here, ROOT, "app", false);
         assertThat(mayRead(made.path("SecretID").asText())).isTrue();
         deleteToken(there, made);
@@ -170,7 +170,7 @@ final class AclReplicatorTest {
                                 "the primary datacenter denied acl.tokens.replication: ACL not found"));
     }
 
-    /** Consul lets the first request with any secret do everything. */
+    /** In this situation Consul allows everything to the first request with any secret. */
     @Test
     void whileThePrimaryIsAwayTheCopyDecides() {
         createPolicy(there, ROOT, "app", RULES);

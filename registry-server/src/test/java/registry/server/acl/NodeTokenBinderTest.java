@@ -31,7 +31,7 @@ import registry.server.leader.CatalogMembers;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 
-/** Agents that write their node with the secrets that they announce in gossip. */
+/** Tests how the node tokens that agents announce in gossip are bound to nodes. */
 class NodeTokenBinderTest {
     private static final String WEB = "aaaaaaaa-1111-2222-3333-444444444401";
     private static final String ANOTHER = "aaaaaaaa-1111-2222-3333-444444444402";

@@ -23,7 +23,9 @@ final class StateTokenResolverTest {
                 .isEqualTo(Authorizer.ANONYMOUS);
     }
 
-    /** As with Consul, where its agent has the rights of the anonymous token. */
+    /**
+     * This matches Consul, where an agent without a token has the anonymous token's permissions.
+     */
     @Test
     void agentRegistersServicesWhileAllIsAllowed() {
         Permission register = Permission.write(Resource.SERVICE, "web");

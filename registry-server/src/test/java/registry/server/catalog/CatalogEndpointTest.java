@@ -27,7 +27,7 @@ class CatalogEndpointTest {
                 .hasMessage(text);
     }
 
-    /** What is asked for and can't be had is refused by its name, and never dropped in silence. */
+    /** An unsupported field must be rejected by name instead of being dropped silently. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -146,7 +146,7 @@ class CatalogEndpointTest {
         assertThat(test.list("GET /v1/health/node/", "n", "CheckID")).isEmpty();
     }
 
-    /** Prometheus filters this list on the server, and scrapes what it gets. */
+    /** Prometheus filters this list on the server and scrapes every service that it returns. */
     @Test
     void namesOfServicesAreFilteredByTheirInstances() {
         test.register(

@@ -21,7 +21,7 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 import registry.server.txn.TxnResultType;
 
-/** Commands that come again, late and in any order. */
+/** Tests the deduplication of commands that arrive repeatedly, late or out of order. */
 class DedupTest {
     private static final TableDef<String> APPLIED =
             TableDef.of("applied", String.class, row -> row, List.of());
@@ -30,7 +30,7 @@ class DedupTest {
     private State state = State.empty();
     private long time = 1;
 
-    /** Its result says how many there were before. */
+    /** A command that adds a row and returns the previous number of rows. */
     private record Add(String row) implements Op<String> {
         @Override
         public String apply(Tx tx) {
@@ -84,7 +84,7 @@ class DedupTest {
         assertThat(applied()).isEqualTo(4);
     }
 
-    /** Each answer that is waited for is stored on all servers. */
+    /** The window is limited because every server stores the result of each pending write. */
     @Test
     void whoWaitsForAllAnswersIsRefused() {
         assertThat(apply(id(RequestId.WINDOW, 1), 0, new Add("a"))).isEqualTo("0");
@@ -92,7 +92,7 @@ class DedupTest {
                 .hasMessageContaining("at most 1024 pending writes");
     }
 
-    /** A new leader has it from the log, a newcomer from a snapshot. */
+    /** A server that catches up from a snapshot must deduplicate like one that applied the log. */
     @Test
     void snapshotsKeepTheAnswers() throws Exception {
         apply(id(1, 1), 0, new Add("a"));

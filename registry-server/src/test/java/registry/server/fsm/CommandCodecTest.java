@@ -50,7 +50,7 @@ class CommandCodecTest {
             assertThat(CommandCodec.time(command)).isEqualTo(7);
             assertThat(CommandCodec.unreadable(command)).isEmpty();
             for (int length = 0; length < command.length; length++) {
-                // Cut anywhere it must not be worse than refused, or a defect of its JSON.
+                // The header check must not throw for a command that is truncated at any position.
                 CommandCodec.unreadable(Arrays.copyOf(command, length));
             }
         }

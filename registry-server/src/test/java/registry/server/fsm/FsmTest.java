@@ -74,7 +74,7 @@ class FsmTest {
         assertThat(indexes).startsWith(1L).endsWith(0L);
     }
 
-    /** With so much in use of a heap of 160 bytes. */
+    /** Creates a state machine whose heap has 160 bytes, of which {@code used} are in use. */
     private Fsm fsm(int used) {
         var heap =
                 new HeapMonitor(
@@ -123,7 +123,7 @@ class FsmTest {
     @Test
     void contentThatIsNotTheOpsIsARefusal() {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
-        command[command.length - 1] = 'x'; // the last brace
+        command[command.length - 1] = 'x'; // This overwrites the closing brace.
         assertThat(fsm.apply(1, command))
                 .isInstanceOfSatisfying(
                         ApiException.class,
@@ -131,7 +131,10 @@ class FsmTest {
         assertThat(halted).isEmpty();
     }
 
-    /** A server that has missed thousands of commands does not answer its clients after each. */
+    /**
+     * A server that is catching up on thousands of commands must not wake its queries after each
+     * one.
+     */
     @Test
     void whoWaitsIsWokenOnceForAllThatWasApplied() {
         var waiter = new Thread();

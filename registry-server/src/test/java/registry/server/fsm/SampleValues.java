@@ -27,10 +27,10 @@ final class SampleValues {
     /** The only key of every populated map. */
     static final String MAP_KEY = "key";
 
-    /** Components and constants of a higher feature level are left out. */
+    /** The highest feature level whose components and constants are included. */
     private final int featureLevel;
 
-    /** Selects the constant of every enum in this sample. */
+    /** The number that selects the constant of every enum in this sample. */
     private final int variant;
 
     /** The number of constants of the largest enum that this sample contains. */

@@ -25,7 +25,7 @@ class HealthHistoryTest {
                         .formatted(node, status, since, output));
     }
 
-    /** Each change as {@code SUBJECT from>to output}, newest first. */
+    /** Returns each change as {@code SUBJECT from>to output}, newest first. */
     private List<String> changes(String... params) {
         List<String> changes = new ArrayList<>();
         for (JsonNode change : Json.tree(test.get("GET /v1/health/history", "", params).body())) {

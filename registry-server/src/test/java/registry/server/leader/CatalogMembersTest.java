@@ -14,7 +14,7 @@ import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.health.summary.HealthSummaryEndpoint;
 
-/** Checks what the catalog and the health summary make of the members of another cluster. */
+/** Tests how the catalog and the health summary treat members of another cluster. */
 class CatalogMembersTest {
     @AutoClose private final TestServer test = new TestServer();
 

@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class LeaderLoopTest {
-    /** Seen on a busy machine: a server was deposed before this loop had first run. */
+    /** On a busy host, a server can lose leadership before the loop has run for the first time. */
     @Test
     void aTermTooShortToBeSeenIsLostAllTheSame() {
         var signals = new Semaphore(0);

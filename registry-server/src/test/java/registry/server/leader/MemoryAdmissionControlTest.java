@@ -31,7 +31,7 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 import registry.server.txn.TxnOp;
 
-/** A leader with a heap of 64 MB, of which 40 are for what lives long. */
+/** Tests a leader with a 64 MB heap, of which 40 MB are the old generation. */
 class MemoryAdmissionControlTest {
     private static final long MB = 1 << 20;
     private static final String SESSION = "8fb8ad42-3ab8-4a5c-9ff1-1ba3c1f6a2ab";
@@ -141,7 +141,7 @@ class MemoryAdmissionControlTest {
         limit.propose(service("web2", "critical", "connection refused"));
     }
 
-    /** Seen: 400 MB below one prefix, and nobody could register anything new. */
+    /** Without this reserve, 400 MB of keys under one prefix once blocked all new registrations. */
     @Test
     void keysLeaveRoomForRegistrations() {
         live = 26 * MB;
@@ -151,7 +151,7 @@ class MemoryAdmissionControlTest {
                 "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         limit.propose(service("web2", "passing", ""));
         limit.propose(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"));
-        // Whoever has too many already goes on.
+        // A client that has already used the allowance can still replace and lock its keys.
         for (int i = 0; i < 10; i++) {
             limit.propose(write(KvWrite.Verb.DELETE, "new", 0));
             limit.propose(set("new", 700_000));

@@ -208,7 +208,7 @@ class SerfHealthReconcilerTest {
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
 
-    /** As after a restore of a state from before the machines were installed anew. */
+    /** This happens after restoring a snapshot that predates a reinstallation of the hosts. */
     @Test
     void aMemberGetsItsNameAlthoughTheCatalogueHasAnotherIdForIt() {
         String first = "11111111-2222-3333-4444-555555555502";
@@ -221,7 +221,8 @@ class SerfHealthReconcilerTest {
                     """
                             .formatted((Object[]) each.split(" ")));
         }
-        // One has a new ID, the other one the ID of a node that had another name.
+        // One member has a new ID, and the other has the ID that belonged to a node with another
+        // name.
         String fresh = "11111111-2222-3333-4444-555555555599";
         test.members.put("n2", "10.0.0.9", 0, MembershipView.State.ALIVE, fresh);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));

@@ -50,7 +50,7 @@ class QueryEndpointTest {
         return Json.tree(answer.getBytes(UTF_8)).path("ID").asText();
     }
 
-    /** A query named {@code q} for the service {@code pq}. */
+    /** Creates a named query for the service {@code pq} and returns its ID. */
     private String create(String name, String more) {
         return create("{\"Name\":\"%s\",\"Service\":{\"Service\":\"pq\"%s}}".formatted(name, more));
     }

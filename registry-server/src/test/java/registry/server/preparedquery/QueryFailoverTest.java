@@ -18,7 +18,10 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 
-/** A server among four datacenters: one has the service, one has not, one is away. */
+/**
+ * Tests failover to three remote datacenters: one with the service, one without it, and one that is
+ * unreachable.
+ */
 class QueryFailoverTest {
     @AutoClose private final TestServer here = new TestServer();
     @AutoClose private final TestServer empty = new TestServer();
@@ -84,13 +87,13 @@ class QueryFailoverTest {
         assertThat(answer.has("Query")).isFalse();
     }
 
-    /** Consul answers with an empty list, which clients take for the truth. */
+    /** Consul returns an empty list here, which clients mistake for an authoritative result. */
     @Test
     void withoutAnAnswerFromAllItIsNotSaidThatThereIsNoInstance() {
         assertThatThrownBy(() -> run("{\"Datacenters\":[\"away\",\"empty\"]}")).hasMessage("away");
     }
 
-    /** As just after the start. */
+    /** Datacenters may be undiscovered shortly after startup. */
     @Test
     void aDatacenterThatWasNotFoundYetMayHaveAnInstance() {
         missing = new ApiException(ApiException.Kind.NO_LEADER, "missing");

@@ -111,7 +111,7 @@ class QueryTemplateTest {
         assertThatThrownBy(() -> QueryTemplate.compile(large)).hasMessageContaining("too large");
     }
 
-    /** Backtracking would take longer than the world stands. */
+    /** A backtracking matcher would take exponential time on this input. */
     @Test
     void matchingTakesLinearTime() {
         QueryTemplate queryTemplate =

@@ -92,7 +92,10 @@ class BlockingQueriesTest {
         }
     }
 
-    /** Seen: 400 transactions that read 800 KB ended a server, which had all answers in memory. */
+    /**
+     * Buffering every response once let 400 concurrent transactions of 800 KB each exhaust a
+     * server's heap.
+     */
     @Test
     void largeAnswersThatAreNotKeptAreMadeWhileTheyAreSent() {
         try (var test = new TestServer()) {
@@ -110,7 +113,8 @@ class BlockingQueriesTest {
     }
 
     /**
-     * Seen: a write took half a minute when a service of 2,000 instances had a thousand watchers.
+     * Without throttling, a write took half a minute when a service with 2,000 instances had a
+     * thousand watchers.
      */
     @Test
     void readsThatTakeLongLeaveCpusToOthers() {

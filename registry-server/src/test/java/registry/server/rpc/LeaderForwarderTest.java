@@ -55,7 +55,7 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 
-/** One server that leads, one that only knows who does, and an asker, over real links. */
+/** Tests forwarding over real connections between a client, a stub follower and a leader. */
 class LeaderForwarderTest {
     private static final Path CERTIFICATES =
             Path.of("../registry-rpc/src/test/resources/registry/rpc/transport/tls");
@@ -68,7 +68,7 @@ class LeaderForwarderTest {
     private LeaderForwarder sentOn;
     private InetSocketAddress followerAddress;
 
-    /** Knows a leader, and refuses what only that one may answer. */
+    /** A stub follower that serves stale reads and rejects all other requests. */
     private static final class Follower implements ServerClient {
         volatile String leader = "";
         volatile List<String> peers = List.of("127.0.0.1:1", "127.0.0.1:2");
@@ -116,7 +116,8 @@ class LeaderForwarderTest {
     }
 
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
-        // The server calls itself by a name of its own, so the address is told by hand.
+        // The test server reports a fixed address, so return the address that the transport is
+        // bound to.
         transport.serve(
                 own(new LeaderForwarder(
                                 local,
@@ -208,7 +209,7 @@ class LeaderForwarderTest {
                         List.of()));
     }
 
-    /** With {@code auto_encrypt.allow_tls}. */
+    /** Clients can connect without a certificate when {@code auto_encrypt.allow_tls} is set. */
     @Test
     void whoHasNoCertificateSendsNoRequestsOn() throws Exception {
         Transport hub = own(new Transport(() -> "", tls("server.pem", "server.key")));
@@ -219,9 +220,9 @@ class LeaderForwarderTest {
         assertThat(asAgent.send(read, within(5_000)).found()).isFalse();
         var asServer = new RemoteServer("n3", peer, true);
         assertThatThrownBy(() -> asServer.send(read, within(5_000)))
-                .hasMessageContaining("only servers send requests on");
+                .hasMessageContaining("only servers may forward requests");
         assertThatThrownBy(() -> write(asServer, set("a", "1"), 5_000))
-                .hasMessageContaining("only servers send requests on");
+                .hasMessageContaining("only servers may forward requests");
         PeerDialer known = dial(at, tls("server.pem", "server.key"));
         assertThat(new RemoteServer("n3", known, true).send(read, within(5_000)).found()).isFalse();
     }
@@ -284,7 +285,10 @@ class LeaderForwarderTest {
         await().until(() -> sentOnToLeader() == 0);
     }
 
-    /** Seen: 115,000 reads from one address left a server without memory, also afterwards. */
+    /**
+     * Without this limit, 115,000 reads from one address exhausted a server's heap, even after they
+     * had ended.
+     */
     @Test
     void readsOfOneAddressThatWaitHaveALimit() {
         List<RpcTarget> connections =
@@ -480,7 +484,7 @@ class LeaderForwarderTest {
         assertThat(written.orTimeout(10, TimeUnit.SECONDS).join()).isTrue();
     }
 
-    /** Two servers that take each other for the leader must not send a question round for ever. */
+    /** Two servers that each consider the other the leader must not forward a request in a loop. */
     @Test
     void whatWasSentOnIsNotSentOnAgain() {
         follower.leader = "127.0.0.1:" + followerAddress.getPort();
@@ -488,7 +492,7 @@ class LeaderForwarderTest {
                 .hasMessageContaining("No cluster leader");
     }
 
-    /** Applies what it is asked, and loses every other answer. */
+    /** A server that applies every write but loses every second response. */
     private final class Forgetful implements ServerClient {
         final AtomicInteger calls = new AtomicInteger();
 
@@ -516,7 +520,7 @@ class LeaderForwarderTest {
         return leader.ask(get(key, 0, Consistency.DEFAULT)).join().index();
     }
 
-    /** A compare-and-set that is applied twice says false the second time. */
+    /** A check-and-set that was applied twice would return false the second time. */
     @Test
     void aWriteWhoseAnswerIsLostIsAppliedOnce() throws Exception {
         var forgetful = new Forgetful();
@@ -538,7 +542,9 @@ class LeaderForwarderTest {
         assertThat(forgetful.calls).hasValue(100);
     }
 
-    /** The next server may have applied a write before it knows the new leader. */
+    /**
+     * A retry can reach a server that has applied the write but does not know the new leader yet.
+     */
     @Test
     void anAppliedWriteIsRepeatedUntilSomebodyLeads() {
         var create = new KvWrite(KvWrite.Verb.CAS, "a", new byte[0], 0, 0, null);

@@ -4,7 +4,7 @@ import registry.rpc.ServerRequest;
 import registry.rpc.acl.Authorizer;
 import registry.server.state.State;
 
-/** Access control that is off. */
+/** An ACL filter that allows everything, as when ACLs are disabled. */
 public final class OpenAccess implements AclFilter {
     @Override
     public Authorizer caller(State state, ServerRequest request) {

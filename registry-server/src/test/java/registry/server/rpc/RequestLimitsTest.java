@@ -112,7 +112,7 @@ class RequestLimitsTest {
         return TestServer.question(method, name, 0, Duration.ZERO, params).withToken("root");
     }
 
-    /** Single quotes in {@code json} stand for double quotes. */
+    /** Builds a write request. Single quotes in {@code json} stand for double quotes. */
     private static ServerRequest write(String method, String json, Object... values) {
         return read(method, "").withBody(json.replace('\'', '"').formatted(values).getBytes(UTF_8));
     }

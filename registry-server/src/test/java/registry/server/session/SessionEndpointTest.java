@@ -184,7 +184,7 @@ class SessionEndpointTest {
         assertThat(lives(free)).isFalse();
     }
 
-    /** Returns after every duty of the leader has run at least once. */
+    /** Waits until every leader task has run at least once. */
     private void awaitLeaderDuties() {
         for (int i = 0; i < 2; i++) {
             String member = "m" + UUID.randomUUID();

@@ -6,7 +6,7 @@ import java.util.List;
 import registry.server.state.State;
 import registry.server.state.TableDef;
 
-/** Archives of states, for tests. */
+/** A test helper that creates snapshot archives. */
 public final class Archives {
     private Archives() {}
 

@@ -30,11 +30,11 @@ import registry.server.TestServer;
 import registry.server.fsm.Fsm;
 import registry.server.state.TableDef;
 
-/** What was saved comes back, all or nothing, and nobody sees an index fall. */
+/** Tests that a restore is atomic, reproduces the saved state, and never decreases an index. */
 class RestoreUploaderTest {
     @TempDir private Path dir;
 
-    /** Answers by question, without indexes. */
+    /** Returns the response to each test query, with indexes removed. */
     private static Map<ServerRequest, String> answers(TestServer test) {
         var answers = new LinkedHashMap<ServerRequest, String>();
         for (ServerRequest request : RandomWrites.questions()) {
@@ -85,7 +85,7 @@ class RestoreUploaderTest {
         commit(test, "whole", 1);
     }
 
-    /** What a server has on disk and reads after a power cut, or gets from its leader. */
+    /** Reloads the state from a Raft snapshot, as after a restart or a snapshot installation. */
     private static void restart(TestServer test) throws IOException {
         var out = new ByteArrayOutputStream();
         test.consensus.applier().snapshot().writeTo(out);
@@ -125,7 +125,9 @@ class RestoreUploaderTest {
         assertThat(committed).as("seed %d", seed).isPositive();
     }
 
-    /** True when the restore went through. */
+    /**
+     * Runs a restore that is interrupted at a random point, and returns whether it was committed.
+     */
     private static boolean interrupted(TestServer test, Saved saved, SplittableRandom random)
             throws IOException {
         Map<ServerRequest, String> before = answers(test);
@@ -138,7 +140,7 @@ class RestoreUploaderTest {
         for (int part = 0; part < Math.min(cut, pieces.size()); part++) {
             stage(test, id, part, pieces.get(part));
             if (random.nextInt(4) == 0) {
-                // The answer was lost and the part is sent once more.
+                // Simulate a retry after a lost response.
                 stage(test, id, part, pieces.get(part));
             }
             assertThat(answers(test)).isEqualTo(before);
@@ -163,7 +165,9 @@ class RestoreUploaderTest {
         }
         long raised = indexes(test).values().iterator().next();
         indexes.values().forEach(index -> assertThat(index).isLessThan(raised));
-        assertThat(indexes(test).values()).as("all have one index").containsOnly(raised);
+        assertThat(indexes(test).values())
+                .as("all queries report the same index")
+                .containsOnly(raised);
         parked.values().forEach(held -> assertThat(TestServer.get(held).index()).isPositive());
         return true;
     }
@@ -218,7 +222,7 @@ class RestoreUploaderTest {
         }
     }
 
-    /** Nobody waits for a restore whose agent has ended. */
+    /** A new restore must not have to wait for one whose agent has exited. */
     @Test
     void aRestoreThatBeginsEndsAnother() {
         try (var test = new TestServer(dir)) {
@@ -227,13 +231,13 @@ class RestoreUploaderTest {
             stage(test, "first", 0, Arrays.copyOf(archive, 10));
             stage(test, "second", 0, Arrays.copyOf(archive, 10));
             assertThatThrownBy(() -> stage(test, "first", 1, archive))
-                    .hasMessage("another restore is under way, try again later");
+                    .hasMessage("another restore is in progress, try again later");
             assertThatThrownBy(() -> commit(test, "first", 1)).hasMessageContaining("0 of 1 parts");
             stage(test, "third", 0, archive);
             commit(test, "third", 1);
             assertThat(test.get("GET /v1/kv/", "a").found()).isTrue();
             assertThatThrownBy(() -> stage(test, "second", 1, archive))
-                    .hasMessageContaining("part 0 is gone");
+                    .hasMessageContaining("part 0 is missing");
         }
     }
 
@@ -251,7 +255,8 @@ class RestoreUploaderTest {
                 byte[] damaged = archive.clone();
                 damaged[at] ^= (byte) (1 << random.nextInt(8));
                 try {
-                    // Gzip's own head and its last byte have bits without a meaning.
+                    // Some bits of the gzip header and of the last compressed byte are
+                    // insignificant.
                     assertThat(SnapshotArchive.inspect(new ByteArrayInputStream(damaged)))
                             .isEqualTo(whole);
                 } catch (IOException e) {
@@ -277,7 +282,7 @@ class RestoreUploaderTest {
         }
     }
 
-    /** Found only behind all rows, when the transaction is changed already. */
+    /** The mismatch is detected only after all rows have been read into the transaction. */
     @Test
     void anArchiveOfAnotherChecksumChangesNothing() throws Exception {
         try (var old = new TestServer(dir.resolve("old"));
@@ -295,7 +300,7 @@ class RestoreUploaderTest {
             long index = test.index("GET /v1/kv/", "a");
             stage(test, "r", 0, damaged.toByteArray());
             assertThatThrownBy(() -> commit(test, "r", 1))
-                    .hasMessage("failed to read snapshot: its checksum does not hold");
+                    .hasMessage("failed to read snapshot: checksum mismatch");
             assertThat(test.get("GET /v1/kv/", "k").found()).isFalse();
             test.put("a", "2");
             assertThat(test.index("GET /v1/kv/", "a")).isBetween(index + 1, index + 5);

@@ -55,7 +55,7 @@ public final class SnapshotFuzzer {
         try {
             SnapshotArchive.read(new ByteArrayInputStream(archive.toByteArray()), Fsm.TABLES);
         } catch (IOException expected) {
-            // The input may still be a state.
+            // The input may still be a valid Raft snapshot.
         }
         try {
             state = read(input);

@@ -177,7 +177,7 @@ class TxnEndpointTest {
         assertThat(test.index("GET /v1/kv/", "k")).isEqualTo(index);
     }
 
-    /** A few hundred bytes must not make all servers collect gigabytes. */
+    /** A request of a few hundred bytes must not make every server buffer gigabytes of results. */
     @Test
     void whoReadsMuchDoesNotWriteWithIt() {
         String[] ops = new String[128];
