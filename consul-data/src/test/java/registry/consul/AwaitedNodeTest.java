@@ -43,7 +43,7 @@ class AwaitedNodeTest {
             old.register(
                     "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Address\":\"10.0.0.2\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}");
             String session =
-                    old.begin(
+                    old.createSession(
                             new Session(
                                     "", "", "n2", 0, "", "", List.of("serfHealth"), null, 0, 0));
             old.kv(new KvWrite(KvWrite.Verb.LOCK, "lock", new byte[] {1}, 0, 0, session));

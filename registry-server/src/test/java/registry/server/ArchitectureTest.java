@@ -24,7 +24,7 @@ import registry.server.state.Op;
  */
 @AnalyzeClasses(packages = "registry.server", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
-    private static final Set<String> TELLS_TIME =
+    private static final Set<String> NONDETERMINISTIC_METHODS =
             Set.of(
                     "now",
                     "currentTimeMillis",
@@ -39,7 +39,7 @@ class ArchitectureTest {
 
     /** The root package assembles the others, so none of them may depend on it. */
     @ArchTest
-    static final ArchRule nobodyKnowsTheRoot =
+    static final ArchRule subpackagesDoNotDependOnRoot =
             noClasses()
                     .that()
                     .resideInAPackage("registry.server.*..")
@@ -48,7 +48,7 @@ class ArchitectureTest {
                     .resideInAPackage("registry.server");
 
     @ArchTest
-    static final ArchRule stateKnowsOnlyTheApiAndPcollections =
+    static final ArchRule stateDependsOnlyOnAllowedPackages =
             classes()
                     .that()
                     .resideInAPackage("registry.server.state..")
@@ -65,7 +65,7 @@ class ArchitectureTest {
                                     "org.jspecify.."));
 
     @ArchTest
-    static final ArchRule featuresKnowNeitherTheFsmNorTheLeadersDuties =
+    static final ArchRule featuresDoNotDependOnFsmOrLeader =
             noClasses()
                     .that()
                     .resideInAnyPackage(
@@ -80,14 +80,14 @@ class ArchitectureTest {
                     .resideInAnyPackage("registry.server.fsm..", "registry.server.leader..");
 
     @ArchTest
-    static final ArchRule theWebServerIsTheAgents =
+    static final ArchRule serverDoesNotDependOnHttpServer =
             noClasses()
                     .should()
                     .dependOnClassesThat()
                     .resideInAnyPackage("io.javalin..", "org.eclipse.jetty..");
 
     @ArchTest
-    static final ArchRule raftEngineStaysInRaft =
+    static final ArchRule onlyRaftPackageUsesJraft =
             noClasses()
                     .that()
                     .resideOutsideOfPackage("registry.server.raft..")
@@ -101,7 +101,7 @@ class ArchitectureTest {
      * Lease-based reads allow two leaders if a clock stops.
      */
     @ArchTest
-    static final ArchRule whatTheEngineOffersAndIsNotSafeIsNotUsed =
+    static final ArchRule unsafeJraftFeaturesAreNotUsed =
             noClasses()
                     .should()
                     .accessTargetWhere(
@@ -116,7 +116,7 @@ class ArchitectureTest {
                                                     .contains(access.getTarget().getName())));
 
     @ArchTest
-    static final ArchRule socketsStayInLink =
+    static final ArchRule onlyTransportUsesSockets =
             noClasses()
                     .that()
                     .resideOutsideOfPackage("registry.server.transport..")
@@ -139,7 +139,7 @@ class ArchitectureTest {
                                                                     "java\\.nio\\.channels\\..*SocketChannel")));
 
     @ArchTest
-    static final ArchRule rocksDbHasTwoOwners =
+    static final ArchRule onlyNodeStoreAndRaftLogUseRocksDb =
             noClasses()
                     .that(
                             describe(
@@ -169,7 +169,8 @@ class ArchitectureTest {
                                         return target.getOwner()
                                                         .getPackageName()
                                                         .startsWith("java.")
-                                                && (TELLS_TIME.contains(target.getName())
+                                                && (NONDETERMINISTIC_METHODS.contains(
+                                                                target.getName())
                                                         || target.getFullName()
                                                                 .startsWith(
                                                                         "java.lang.Math.random"));

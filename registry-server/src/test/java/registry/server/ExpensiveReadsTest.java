@@ -57,7 +57,7 @@ class ExpensiveReadsTest {
     }
 
     private static ServerRequest read(String method, String name, String... params) {
-        return TestServer.question(method, name, 0, Duration.ZERO, params);
+        return TestServer.query(method, name, 0, Duration.ZERO, params);
     }
 
     private static ServerRequest getTree(String prefix) {
@@ -86,9 +86,9 @@ class ExpensiveReadsTest {
     void expensiveReadWaitsOnlyForItsOwnClient(ServerRequest request) throws InterruptedException {
         TestServer.Pending throttled;
         try (var _ = occupy()) {
-            throttled = test.ask(request.withClient(FLOODER));
+            throttled = test.callAsync(request.withClient(FLOODER));
             assertThat(throttled).isNotDone();
-            assertThat(TestServer.get(test.ask(request.withClient(SAME_AGENT))).status())
+            assertThat(TestServer.get(test.callAsync(request.withClient(SAME_AGENT))).status())
                     .isEqualTo(200);
         }
         assertThat(TestServer.get(throttled).status()).isEqualTo(200);
@@ -98,12 +98,12 @@ class ExpensiveReadsTest {
     @Test
     void recomputingShortResponseIsThrottled() throws InterruptedException {
         ServerRequest nodes = read("GET /v1/catalog/nodes", "").withClient(FLOODER);
-        TestServer.get(test.ask(nodes));
+        TestServer.get(test.callAsync(nodes));
         assertThat(test.server.tryQuery(nodes)).isNotNull();
         TokenContext.as("root", () -> test.register("{\"Node\": \"new\", \"Address\": \"x\"}"));
         assertThat(test.server.tryQuery(nodes)).isNull();
         try (var _ = occupy()) {
-            assertThat(test.ask(nodes)).isNotDone();
+            assertThat(test.callAsync(nodes)).isNotDone();
         }
     }
 
@@ -113,7 +113,7 @@ class ExpensiveReadsTest {
             // The second prefix has more than a hundred keys, none of which can be visible.
             for (ServerRequest request :
                     new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
-                assertThat(TestServer.get(test.ask(request.withClient(FLOODER))).status())
+                assertThat(TestServer.get(test.callAsync(request.withClient(FLOODER))).status())
                         .isEqualTo(200);
             }
         }
@@ -122,8 +122,8 @@ class ExpensiveReadsTest {
     @Test
     void throttledReadEndsWhenItsClientDisconnects() throws InterruptedException {
         try (var _ = occupy()) {
-            TestServer.Pending throttled = test.ask(getTree("k").withClient(FLOODER));
-            throttled.drop();
+            TestServer.Pending throttled = test.callAsync(getTree("k").withClient(FLOODER));
+            throttled.abort();
             assertThatThrownBy(throttled::join).hasCauseInstanceOf(InterruptedException.class);
         }
     }

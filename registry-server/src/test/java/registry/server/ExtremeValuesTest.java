@@ -434,11 +434,11 @@ class ExtremeValuesTest {
             for (int i = 0; i < 2; i++) {
                 fsm.load(new ByteArrayInputStream(first));
                 byte[] next = snapshot(fsm);
-                int at = Arrays.mismatch(first, next);
-                if (at >= 0) {
+                int position = Arrays.mismatch(first, next);
+                if (position >= 0) {
                     throw new AssertionError(
                             "a reloaded snapshot differs: %s became %s"
-                                    .formatted(excerpt(first, at), excerpt(next, at)));
+                                    .formatted(excerpt(first, position), excerpt(next, position)));
                 }
             }
         }
@@ -450,9 +450,10 @@ class ExtremeValuesTest {
         return out.toByteArray();
     }
 
-    private static String excerpt(byte[] bytes, int at) {
+    private static String excerpt(byte[] bytes, int position) {
         return new String(
-                Arrays.copyOfRange(bytes, Math.max(0, at - 100), Math.min(bytes.length, at + 600)),
+                Arrays.copyOfRange(
+                        bytes, Math.max(0, position - 100), Math.min(bytes.length, position + 600)),
                 UTF_8);
     }
 }

@@ -31,7 +31,7 @@ class IndexRulesTest {
     private Map<String, Long> before = new LinkedHashMap<>();
 
     @BeforeEach
-    void twoNodesWithTwoServices() {
+    void registerTwoNodesWithTwoServices() {
         for (String node : List.of("n1", "n2")) {
             for (String service : List.of("web", "db")) {
                 test.register(
@@ -63,147 +63,147 @@ class IndexRulesTest {
         return now;
     }
 
-    private void moved(String... names) {
+    private void assertAdvanced(String... names) {
         Map<String, Long> now = indexes();
-        List<String> moved = new ArrayList<>();
+        List<String> advanced = new ArrayList<>();
         now.forEach((name, index) -> {
             if (!index.equals(before.get(name))) {
                 assertThat(index).as(name).isEqualTo(test.consensus.index());
-                moved.add(name);
+                advanced.add(name);
             }
         });
-        assertThat(moved).containsExactly(names);
+        assertThat(advanced).containsExactly(names);
     }
 
     @Test
-    void nodeAdded() {
+    void addingNodeAdvancesNodesIndex() {
         test.register("{\"Node\":\"n3\",\"Address\":\"10.0.0.3\"}");
-        moved("nodes");
+        assertAdvanced("nodes");
     }
 
     @Test
-    void nodeChanged() {
+    void changingNodeAdvancesIndexesOfItsServices() {
         test.register("{\"Node\":\"n2\",\"Address\":\"10.0.0.9\"}");
-        moved("nodes", "web", "db");
+        assertAdvanced("nodes", "web", "db");
     }
 
     @Test
-    void serviceAdded() {
+    void addingInstanceAdvancesServiceIndexes() {
         test.register(
                 "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"web2\",\"Service\":\"web\"}}");
-        moved("services", "web");
+        assertAdvanced("services", "web");
     }
 
     @Test
-    void serviceChanged() {
+    void changingInstanceAdvancesServiceIndexes() {
         test.register(
                 "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Port\":9}}");
-        moved("services", "web");
+        assertAdvanced("services", "web");
     }
 
     @Test
-    void serviceRemoved() {
+    void removingInstanceAdvancesServiceAndCheckIndexes() {
         test.deregister("{\"Node\":\"n2\",\"ServiceID\":\"web\"}");
-        moved("services", "checks", "web");
+        assertAdvanced("services", "checks", "web");
     }
 
     @Test
-    void lastInstanceRemoved() {
+    void removingLastInstanceAdvancesIndexOfAbsentServices() {
         test.deregister("{\"Node\":\"n1\",\"ServiceID\":\"only\"}");
-        moved("services", "checks", "only", "absent");
+        assertAdvanced("services", "checks", "only", "absent");
     }
 
     @Test
-    void instanceRenamed() {
+    void renamingInstanceAdvancesIndexesOfBothNames() {
         test.register(
                 "{\"Node\":\"n1\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"only\",\"Service\":\"new\"}}");
-        moved("services", "only", "absent");
+        assertAdvanced("services", "only", "absent");
         assertThat(test.index("GET /v1/health/service/", "new")).isEqualTo(test.consensus.index());
     }
 
     @Test
-    void serviceCheckAdded() {
+    void addingServiceCheckAdvancesOnlyItsService() {
         test.register(
                 "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Checks\":[{\"Name\":\"x\",\"ServiceID\":\"web\"}]}");
-        moved("checks", "web");
+        assertAdvanced("checks", "web");
     }
 
     @Test
-    void serviceCheckChanged() {
+    void changingServiceCheckAdvancesOnlyItsService() {
         test.register(
                 "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Checks\":[{\"CheckID\":\"c-web\",\"ServiceID\":\"web\",\"Status\":\"passing\",\"Output\":\"o\"}]}");
-        moved("checks", "web");
+        assertAdvanced("checks", "web");
     }
 
     @Test
-    void serviceCheckRemoved() {
+    void removingServiceCheckAdvancesOnlyItsService() {
         test.deregister("{\"Node\":\"n2\",\"CheckID\":\"c-web\"}");
-        moved("checks", "web");
+        assertAdvanced("checks", "web");
     }
 
     @Test
-    void nodeCheckAdded() {
+    void addingNodeCheckAdvancesAllServicesOnNode() {
         test.register("{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Checks\":[{\"Name\":\"x\"}]}");
-        moved("checks", "web", "db");
+        assertAdvanced("checks", "web", "db");
     }
 
     @Test
-    void nodeCheckChanged() {
+    void changingNodeCheckAdvancesAllServicesOnNode() {
         test.register(
                 "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Checks\":[{\"CheckID\":\"node\",\"Status\":\"warning\"}]}");
-        moved("checks", "web", "db");
+        assertAdvanced("checks", "web", "db");
     }
 
     @Test
-    void nodeCheckRemoved() {
+    void removingNodeCheckAlsoAdvancesServicesIndex() {
         test.deregister("{\"Node\":\"n2\",\"CheckID\":\"node\"}");
-        moved("services", "checks", "web", "db");
+        assertAdvanced("services", "checks", "web", "db");
     }
 
     @Test
-    void nodeRemoved() {
+    void removingNodeAdvancesAllCatalogIndexes() {
         test.deregister("{\"Node\":\"n1\"}");
-        moved("nodes", "services", "checks", "web", "db", "only", "absent");
+        assertAdvanced("nodes", "services", "checks", "web", "db", "only", "absent");
     }
 
     @Test
-    void bareNodeRemoved() {
+    void removingEmptyNodeAdvancesOnlyNodesIndex() {
         test.register("{\"Node\":\"n3\",\"Address\":\"10.0.0.3\"}");
         before = indexes();
         test.deregister("{\"Node\":\"n3\"}");
-        moved("nodes");
+        assertAdvanced("nodes");
     }
 
     @Test
-    void keySet() {
+    void settingKeyAdvancesPrefixIndex() {
         test.put("a/c", "1");
-        moved("kv", "a/");
+        assertAdvanced("kv", "a/");
     }
 
     @Test
-    void keyElsewhereSet() {
+    void settingKeyOutsidePrefixKeepsPrefixIndex() {
         test.put("b", "1");
-        moved("kv");
+        assertAdvanced("kv");
     }
 
     @Test
-    void keyDeleted() {
+    void deletingKeyAdvancesPrefixIndex() {
         test.put("a/c", "1");
         before = indexes();
         test.kv(KvWrite.Verb.DELETE, "a/b", "", 0, 0);
-        moved("kv", "a/");
+        assertAdvanced("kv", "a/");
     }
 
     @Test
-    void treeDeleted() {
+    void deletingTreeAdvancesPrefixIndex() {
         test.put("a/c/d", "1");
         before = indexes();
         test.kv(KvWrite.Verb.DELETE_TREE, "a/c", "", 0, 0);
-        moved("kv", "a/");
+        assertAdvanced("kv", "a/");
     }
 
     @Test
-    void whatChangesNothingMovesNothing() {
+    void noOpWritesAdvanceNoIndex() {
         test.register(
                 """
                 {"Node":"n1","Address":"10.0.0.1","Service":{"Service":"web"},
@@ -218,20 +218,20 @@ class IndexRulesTest {
         test.deregister("{\"Node\":\"nope\"}");
         test.deregister("{\"Node\":\"n1\",\"ServiceID\":\"nope\"}");
         test.deregister("{\"Node\":\"n1\",\"CheckID\":\"nope\"}");
-        moved();
+        assertAdvanced();
     }
 
     @Test
-    void aRefusedRegistrationKeepsNothingOfItself() {
+    void rejectedRegistrationIsRolledBackCompletely() {
         org.assertj.core.api.Assertions.assertThatThrownBy(() ->
                 test.register(
                         "{\"Node\":\"n9\",\"Address\":\"1.1.1.1\",\"Checks\":[{\"Name\":\"x\",\"ServiceID\":\"nope\"}]}"));
-        moved();
+        assertAdvanced();
         assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).containsExactly("n1", "n2");
     }
 
     @Test
-    void namesOnceSeenLeaveNoIndexBehind() throws Exception {
+    void deregisteredNamesLeaveNoIndexBehind() throws Exception {
         long size = snapshotSize();
         for (int i = 0; i < 100; i++) {
             test.register(
@@ -248,41 +248,42 @@ class IndexRulesTest {
      * response is served from the cache.
      */
     @Test
-    void anAnswerThatChangesHasAHigherIndexAndWakesWhoWaits() throws Exception {
+    void changedResponseHasHigherIndexAndWakesBlockingQuery() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
-        List<ServerRequest> questions = RandomWrites.questions();
-        Map<ServerRequest, ApiResponse> known = new LinkedHashMap<>();
-        for (ServerRequest question : questions) {
-            known.put(question, test.server.call(question));
+        List<ServerRequest> queries = RandomWrites.queries();
+        Map<ServerRequest, ApiResponse> lastResponses = new LinkedHashMap<>();
+        for (ServerRequest query : queries) {
+            lastResponses.put(query, test.server.call(query));
         }
         try (var other = new TestServer()) {
             for (int round = 0; round < 300; round++) {
-                ServerRequest held = questions.get(random.nextInt(questions.size()));
-                ApiResponse before = known.get(held);
-                var waiting = test.ask(held.waiting(before.index(), held.maxWait()));
+                ServerRequest watched = queries.get(random.nextInt(queries.size()));
+                ApiResponse before = lastResponses.get(watched);
+                var waiting = test.callAsync(watched.waiting(before.index(), watched.maxWait()));
                 for (int i = random.nextInt(8); i >= 0; i--) {
-                    RandomWrites.make(test, random);
+                    RandomWrites.writeOne(test, random);
                 }
                 var out = new ByteArrayOutputStream();
                 test.consensus.applier().snapshot().writeTo(out);
                 other.consensus.applier().load(new ByteArrayInputStream(out.toByteArray()));
-                for (ServerRequest question : questions) {
-                    ApiResponse now = test.server.call(question);
-                    ApiResponse was = known.put(question, now);
-                    ApiResponse anew = other.server.call(question);
-                    String what = "seed %d, round %d: %s".formatted(seed, round, question);
-                    assertThat(now.body()).as(what).isEqualTo(anew.body());
-                    assertThat(now.index()).as(what).isEqualTo(anew.index());
+                for (ServerRequest query : queries) {
+                    ApiResponse now = test.server.call(query);
+                    ApiResponse previous = lastResponses.put(query, now);
+                    ApiResponse reference = other.server.call(query);
+                    String description = "seed %d, round %d: %s".formatted(seed, round, query);
+                    assertThat(now.body()).as(description).isEqualTo(reference.body());
+                    assertThat(now.index()).as(description).isEqualTo(reference.index());
                     assertThat(now.index())
-                            .as(what)
+                            .as(description)
                             .isGreaterThanOrEqualTo(
-                                    was.index() + (Arrays.equals(was.body(), now.body()) ? 0 : 1));
+                                    previous.index()
+                                            + (Arrays.equals(previous.body(), now.body()) ? 0 : 1));
                 }
-                if (!Arrays.equals(known.get(held).body(), before.body())) {
+                if (!Arrays.equals(lastResponses.get(watched).body(), before.body())) {
                     assertThat(TestServer.get(waiting).index()).isGreaterThan(before.index());
                 }
-                waiting.drop();
+                waiting.abort();
             }
         }
     }

@@ -77,48 +77,55 @@ class PermissionChangeTest {
 
     /** Creates a token and returns its accessor ID and secret. */
     private String[] token(String policy) {
-        var wanted = Map.of("Policies", List.of(Map.of("Name", policy)));
-        JsonNode made = write("PUT /v1/acl/token", "", wanted);
-        return new String[] {made.path("AccessorID").asText(), made.path("SecretID").asText()};
+        var body = Map.of("Policies", List.of(Map.of("Name", policy)));
+        JsonNode created = write("PUT /v1/acl/token", "", body);
+        return new String[] {
+            created.path("AccessorID").asText(), created.path("SecretID").asText()
+        };
     }
 
     @Test
-    void aHeldReadIsAnsweredWhenItsOwnRightsChange() {
+    void blockingQueryReturnsWhenItsPermissionsChange() {
         String id = policy("", "p", services("one"));
         String[] token = token("p");
         String secret = "token=" + token[1];
         long index = test.index("GET /v1/catalog/services", "", secret);
 
-        TestServer.Pending held = test.park("GET /v1/catalog/services", "", index, secret);
+        TestServer.Pending blocked =
+                test.startBlockingQuery("GET /v1/catalog/services", "", index, secret);
         policy("", "another", services("two"));
-        assertThat(held).isNotDone();
+        assertThat(blocked).isNotDone();
         policy(id, "p", services("one", "shared"));
-        var more = TestServer.get(held);
+        var more = TestServer.get(blocked);
         assertThat(new String(more.body(), UTF_8)).contains("one", "shared").doesNotContain("two");
         assertThat(more.index()).isGreaterThan(index);
 
         // A change between two reads is not missed either.
         policy(id, "p", services("one"));
-        var less = TestServer.get(test.park("GET /v1/catalog/services", "", more.index(), secret));
+        var less =
+                TestServer.get(
+                        test.startBlockingQuery(
+                                "GET /v1/catalog/services", "", more.index(), secret));
         assertThat(new String(less.body(), UTF_8)).contains("one").doesNotContain("shared");
 
-        TestServer.Pending last = test.park("GET /v1/catalog/services", "", less.index(), secret);
+        TestServer.Pending last =
+                test.startBlockingQuery("GET /v1/catalog/services", "", less.index(), secret);
         write("DELETE /v1/acl/token/", token[0], "");
         assertThatThrownBy(() -> TestServer.get(last)).hasRootCauseMessage("ACL not found");
     }
 
     @Test
-    void noAnswerHoldsWhatItsTokenMayNotSee() throws Exception {
-        askWhileRightsChange(2_000);
+    void responsesNeverLeakRowsWhilePermissionsChange() throws Exception {
+        queryWhilePermissionsChange(2_000);
     }
 
     @Tag("soak")
     @Test
-    void noneOfManyAnswersDoes() throws Exception {
-        askWhileRightsChange(200_000);
+    void responsesNeverLeakRowsInSoakTest() throws Exception {
+        queryWhilePermissionsChange(200_000);
     }
 
-    private void askWhileRightsChange(int questions) throws Exception {
+    private void queryWhilePermissionsChange(int queryCount) throws Exception {
         String id = policy("", "first", services("one"));
         policy("", "second", services("two"));
         String[] secrets = {"token=" + token("first")[1], "token=" + token("second")[1]};
@@ -150,8 +157,8 @@ class PermissionChangeTest {
         var leaks = new ArrayList<String>();
         long index = 1;
         try {
-            for (int i = 0; i < questions; i++) {
-                int who = random.nextInt(2);
+            for (int i = 0; i < queryCount; i++) {
+                int tokenIndex = random.nextInt(2);
                 String method = reads.get(random.nextInt(reads.size()));
                 boolean named =
                         method.equals("GET /v1/health/service/")
@@ -161,20 +168,20 @@ class PermissionChangeTest {
                 var reply =
                         random.nextInt(10) == 0
                                 ? TestServer.get(
-                                        test.ask(
-                                                TestServer.question(
+                                        test.callAsync(
+                                                TestServer.query(
                                                         method,
                                                         name,
                                                         index,
                                                         Duration.ofMillis(1),
-                                                        secrets[who])))
-                                : test.get(method, name, secrets[who]);
+                                                        secrets[tokenIndex])))
+                                : test.get(method, name, secrets[tokenIndex]);
                 index = reply.index();
                 String body = new String(reply.body(), UTF_8);
                 boolean settled = before % 2 == 0 && before == epoch.get();
-                if (body.contains(who == 0 ? "\"two\"" : "\"one\"")
-                        || body.contains("\"shared\"") && (who == 1 || settled)) {
-                    leaks.add(method + " " + name + " " + who + ": " + body);
+                if (body.contains(tokenIndex == 0 ? "\"two\"" : "\"one\"")
+                        || body.contains("\"shared\"") && (tokenIndex == 1 || settled)) {
+                    leaks.add(method + " " + name + " " + tokenIndex + ": " + body);
                 }
             }
         } finally {

@@ -42,7 +42,7 @@ import registry.server.txn.TxnEndpoint;
  * exactly those that it needs. In this test, the secret of a token is the text of its rules.
  */
 class PermissionsTest {
-    private static final String REFUSED = "Permission denied";
+    private static final String DENIED = "Permission denied";
     private static final String ALL =
             Stream.of("agent", "event", "key", "node", "query", "service", "session")
                             .map(resource -> resource + "_prefix \"\" { policy = \"write\" }\n")
@@ -59,7 +59,7 @@ class PermissionsTest {
      *     request is denied without them
      */
     private record Case(
-            String method, List<String> needs, Function<TestServer, String> ask, String shows) {}
+            String method, List<String> needs, Function<TestServer, String> send, String shows) {}
 
     @TempDir Path directory;
     private String session = "";
@@ -68,8 +68,8 @@ class PermissionsTest {
     private static String read(TestServer test, String method, String name, String... params) {
         var reply = test.get(method, name, params);
         // A denied transaction has a body that lists its errors.
-        boolean answered = reply.found() || reply.body().length > 0;
-        return answered ? new String(reply.body(), UTF_8) : "absent";
+        boolean hasResponse = reply.found() || reply.body().length > 0;
+        return hasResponse ? new String(reply.body(), UTF_8) : "absent";
     }
 
     private static Case reads(
@@ -249,21 +249,21 @@ class PermissionsTest {
     }
 
     @Test
-    void eachCallAndReadNeedsExactlyItsRights() {
+    void everyRouteRequiresExactlyItsPermissions() {
         var covered = new TreeSet<String>();
         var offered = new TreeSet<String>();
-        var wrong = new ArrayList<String>();
+        var failures = new ArrayList<String>();
         int count = cases().size();
         for (int i = 0; i < count; i++) {
             try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
                 TokenContext.as(ALL, () -> fill(test));
-                Case asked = cases().get(i);
-                covered.add(asked.method());
+                Case testCase = cases().get(i);
+                covered.add(testCase.method());
                 offered.addAll(test.server.handlers().names());
-                check(test, asked, wrong);
+                check(test, testCase, failures);
             }
         }
-        assertThat(wrong).isEmpty();
+        assertThat(failures).isEmpty();
         // AclEndpointTest covers the routes for tokens, policies and roles.
         offered.removeIf(method -> method.startsWith("ACL.") || method.contains("/acl/"));
         assertThat(covered).isEqualTo(offered);
@@ -273,18 +273,18 @@ class PermissionsTest {
         return new Authorizer("accessor", CompiledPolicy.of(Rule.parse(rules), false));
     }
 
-    private static void check(TestServer test, Case asked, List<String> wrong) {
-        String what = asked.method() + " " + asked.needs();
-        if (!asked.needs().isEmpty() && isGranted(test, asked, "")) {
-            wrong.add(what + ": granted without a token");
+    private static void check(TestServer test, Case testCase, List<String> failures) {
+        String what = testCase.method() + " " + testCase.needs();
+        if (!testCase.needs().isEmpty() && isGranted(test, testCase, "")) {
+            failures.add(what + ": granted without a token");
         }
-        for (String need : asked.needs()) {
-            if (isGranted(test, asked, allBut(need))) {
-                wrong.add(what + ": granted without " + need);
+        for (String need : testCase.needs()) {
+            if (isGranted(test, testCase, allBut(need))) {
+                failures.add(what + ": granted without " + need);
             }
         }
-        if (!isGranted(test, asked, String.join("\n", asked.needs()))) {
-            wrong.add(what + ": denied");
+        if (!isGranted(test, testCase, String.join("\n", testCase.needs()))) {
+            failures.add(what + ": denied");
         }
     }
 
@@ -309,16 +309,16 @@ class PermissionsTest {
                 : others;
     }
 
-    private static boolean isGranted(TestServer test, Case asked, String rules) {
-        String answer;
+    private static boolean isGranted(TestServer test, Case testCase, String rules) {
+        String response;
         try {
-            answer = TokenContext.as(rules, () -> asked.ask().apply(test));
+            response = TokenContext.as(rules, () -> testCase.send().apply(test));
         } catch (ApiException e) {
-            answer = e.text();
+            response = e.text();
         } catch (CompletionException e) {
-            answer = String.valueOf(e.getCause().getMessage());
+            response = String.valueOf(e.getCause().getMessage());
         }
-        return !answer.contains(REFUSED) && answer.contains(asked.shows());
+        return !response.contains(DENIED) && response.contains(testCase.shows());
     }
 
     private boolean fill(TestServer test) {
@@ -335,11 +335,11 @@ class PermissionsTest {
                 {"Node": "node1", "SkipNodeUpdate": true, "Service": {"Service": "db"}}
                 """);
         test.put("app/a", "1");
-        session = test.begin(session());
+        session = test.createSession(session());
         String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
         ServerRequest create = ServerRequest.of(QueryEndpoint.CREATE);
-        String made = TestServer.write(test.server, create.withBody(find.getBytes(UTF_8)));
-        query = Json.tree(made.getBytes(UTF_8)).path("ID").asText();
+        String created = TestServer.write(test.server, create.withBody(find.getBytes(UTF_8)));
+        query = Json.tree(created.getBytes(UTF_8)).path("ID").asText();
         return true;
     }
 
@@ -349,22 +349,22 @@ class PermissionsTest {
 
     /** A denial must neither reveal the names of hidden objects nor append to the Raft log. */
     @Test
-    void strangersLearnAndWriteNothing() {
+    void anonymousCallerLearnsNoNamesAndAppendsNothing() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
             TokenContext.as(ALL, () -> fill(test));
             long before = lastIndex(test);
             String check = "{\"Node\":\"node1\",\"CheckID\":\"web-check\"}";
-            for (Case asked :
+            for (Case testCase :
                     List.of(
                             reads("GET /v1/query/", query, "", List.of()),
                             writes("DELETE /v1/query/", query, ""),
                             writes("PUT /v1/catalog/deregister", "", check))) {
-                assertThatThrownBy(() -> TokenContext.as("", () -> asked.ask().apply(test)))
-                        .hasMessageContaining(REFUSED)
+                assertThatThrownBy(() -> TokenContext.as("", () -> testCase.send().apply(test)))
+                        .hasMessageContaining(DENIED)
                         .hasMessageNotContainingAny("\"find\"", "\"web\"");
             }
             Case unknown = writes("PUT /v1/session/destroy/", ID, "");
-            assertThat(TokenContext.as("", () -> unknown.ask().apply(test))).isEqualTo("true");
+            assertThat(TokenContext.as("", () -> unknown.send().apply(test))).isEqualTo("true");
             assertThat(lastIndex(test)).isEqualTo(before + 1);
         }
     }
@@ -404,7 +404,7 @@ class PermissionsTest {
                                                 readOnly,
                                                 () ->
                                                         writes(method, name, body)
-                                                                .ask()
+                                                                .send()
                                                                 .apply(test)));
                     }
                 }
@@ -420,7 +420,7 @@ class PermissionsTest {
 
     @Test
     void transactionReadLimitCountsOnlyVisibleKeys() {
-        String own = "key_prefix \"shared/mine/\" { policy = \"write\" }";
+        String ownRules = "key_prefix \"shared/mine/\" { policy = \"write\" }";
         String txn =
                 "{\"Ops\":[%1$s,%1$s,{\"KV\":{\"Verb\":\"delete\",\"Key\":\"shared/mine/x\"}}]}";
         String op = "{\"KV\":{\"Verb\":\"%s\",\"Key\":\"%s\"}}";
@@ -431,13 +431,13 @@ class PermissionsTest {
                             op.formatted("get-or-empty", "shared/secret"),
                             op.formatted("get-tree", "shared/s"),
                             op.formatted("get-tree", "shared/"))) {
-                Case asked = writes(TxnEndpoint.APPLY.name(), "", txn.formatted(read));
+                Case testCase = writes(TxnEndpoint.APPLY.name(), "", txn.formatted(read));
                 TokenContext.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
-                String withoutSecret = TokenContext.as(own, () -> asked.ask().apply(test));
+                String withoutSecret = TokenContext.as(ownRules, () -> testCase.send().apply(test));
                 TokenContext.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
-                assertThat(TokenContext.as(own, () -> asked.ask().apply(test)))
+                assertThat(TokenContext.as(ownRules, () -> testCase.send().apply(test)))
                         .isEqualTo(withoutSecret);
-                assertThatThrownBy(() -> TokenContext.as(ALL, () -> asked.ask().apply(test)))
+                assertThatThrownBy(() -> TokenContext.as(ALL, () -> testCase.send().apply(test)))
                         .hasMessageContaining("at most 1 MB");
             }
         }
@@ -453,7 +453,7 @@ class PermissionsTest {
     }
 
     @Test
-    void whatIsHiddenHasNoTrace() {
+    void indexesAndErrorsDoNotRevealHiddenObjects() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
             TokenContext.as(
                     ALL,
@@ -478,7 +478,7 @@ class PermissionsTest {
             String take =
                     "{\"Node\":\"hidden\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"i1\",\"Service\":\"mine\"}}";
             String remove = "{\"Node\":\"hidden\",\"ServiceID\":\"i1\"}";
-            for (Case asked :
+            for (Case testCase :
                     List.of(
                             writes(CatalogEndpoint.REGISTER_OWN.name(), "", take),
                             writes("PUT /v1/catalog/deregister", "", remove),
@@ -486,16 +486,16 @@ class PermissionsTest {
                 assertThatThrownBy(() ->
                                 TokenContext.as(
                                         rule("service", "mine", "write"),
-                                        () -> asked.ask().apply(test)))
-                        .as(asked.method())
-                        .hasMessageContaining(REFUSED)
+                                        () -> testCase.send().apply(test)))
+                        .as(testCase.method())
+                        .hasMessageContaining(DENIED)
                         .hasMessageNotContainingAny("Hidden", "secret");
             }
         }
     }
 
     @Test
-    void manyKeysNeedTheRightToListThemIfConfigured() {
+    void keyListPolicyRequiresListPermissionForPrefixQueries() {
         var config = AclConfig.enabledWith(DefaultPolicy.DENY).withKeyListPolicy(true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {
             TokenContext.as(ALL, () -> test.put("app/a", "1"));
@@ -511,7 +511,7 @@ class PermissionsTest {
     }
 
     @Test
-    void whileThePolicyOnlyWarnsAllIsDoneButTokensAndSnapshotsAreProtected() {
+    void warnModeAllowsEverythingExceptTokensAndSnapshots() {
         var config = AclConfig.enabledWith(DefaultPolicy.WARN).withInitialManagement("root");
         try (var test = new TestServer(directory, config)) {
             await().ignoreExceptions()
@@ -525,7 +525,7 @@ class PermissionsTest {
             assertThat(AclDenials.all())
                     .anyMatch(each -> each.accessorId().equals("unknown token"));
             fill(test);
-            assertThat(writes("PUT /v1/session/destroy/", session, "").ask().apply(test))
+            assertThat(writes("PUT /v1/session/destroy/", session, "").send().apply(test))
                     .isEqualTo("true");
             assertThat(test.text("GET /v1/session/info/", session)).isEqualTo("[]");
             Case save = reads("Snapshot.Save", "", "", List.of());
@@ -548,7 +548,7 @@ class PermissionsTest {
             assertThat(isGranted(test, unnamed, "")).isFalse();
             assertThat(isGranted(test, unnamed, rule("session", "node2", "write"))).isFalse();
             assertThat(isGranted(test, named, ownsSession)).isFalse();
-            String created = TokenContext.as(ownsSession, () -> unnamed.ask().apply(test));
+            String created = TokenContext.as(ownsSession, () -> unnamed.send().apply(test));
             Case delete =
                     writes(
                             "DELETE /v1/query/",

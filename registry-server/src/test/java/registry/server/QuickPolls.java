@@ -11,17 +11,17 @@ import org.junit.jupiter.api.extension.ExtensionContext;
  * 100 ms first.
  */
 public final class QuickPolls implements BeforeAllCallback {
-    private static final Duration FIRST = Duration.ofMillis(1);
-    private static final Duration LONGEST = Duration.ofMillis(100);
+    private static final Duration INITIAL_INTERVAL = Duration.ofMillis(1);
+    private static final Duration MAX_INTERVAL = Duration.ofMillis(100);
 
     @Override
     public void beforeAll(ExtensionContext context) {
         Awaitility.setDefaultPollInterval(
-                IterativePollInterval.iterative(QuickPolls::longer, FIRST));
+                IterativePollInterval.iterative(QuickPolls::nextInterval, INITIAL_INTERVAL));
     }
 
-    private static Duration longer(Duration last) {
+    private static Duration nextInterval(Duration last) {
         Duration next = last.multipliedBy(2);
-        return next.compareTo(LONGEST) > 0 ? LONGEST : next;
+        return next.compareTo(MAX_INTERVAL) > 0 ? MAX_INTERVAL : next;
     }
 }

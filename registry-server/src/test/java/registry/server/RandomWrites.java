@@ -19,27 +19,27 @@ public final class RandomWrites {
     /**
      * Returns queries for everything that these writes can change, and for names that never exist.
      */
-    public static List<ServerRequest> questions() {
+    public static List<ServerRequest> queries() {
         var all = new ArrayList<ServerRequest>();
-        Duration hold = Duration.ofMinutes(5);
-        all.add(TestServer.question("GET /v1/catalog/nodes", "", 0, hold));
-        all.add(TestServer.question("GET /v1/catalog/services", "", 0, hold));
-        all.add(TestServer.question("GET /v1/health/state/", "any", 0, hold));
-        all.add(TestServer.question("GET /v1/session/list", "", 0, hold));
+        Duration maxWait = Duration.ofMinutes(5);
+        all.add(TestServer.query("GET /v1/catalog/nodes", "", 0, maxWait));
+        all.add(TestServer.query("GET /v1/catalog/services", "", 0, maxWait));
+        all.add(TestServer.query("GET /v1/health/state/", "any", 0, maxWait));
+        all.add(TestServer.query("GET /v1/session/list", "", 0, maxWait));
         for (String name : List.of("web", "db", "web-2", "never")) {
-            all.add(TestServer.question("GET /v1/health/service/", name, 0, hold));
-            all.add(TestServer.question("GET /v1/catalog/service/", name, 0, hold));
-            all.add(TestServer.question("GET /v1/health/checks/", name, 0, hold));
+            all.add(TestServer.query("GET /v1/health/service/", name, 0, maxWait));
+            all.add(TestServer.query("GET /v1/catalog/service/", name, 0, maxWait));
+            all.add(TestServer.query("GET /v1/health/checks/", name, 0, maxWait));
         }
         for (String node : List.of("n1", "n2", "never")) {
-            all.add(TestServer.question("GET /v1/catalog/node/", node, 0, hold));
-            all.add(TestServer.question("GET /v1/health/node/", node, 0, hold));
+            all.add(TestServer.query("GET /v1/catalog/node/", node, 0, maxWait));
+            all.add(TestServer.query("GET /v1/health/node/", node, 0, maxWait));
         }
         for (String key : List.of("a", "a/b", "a/c", "b", "never", "")) {
             if (!key.isEmpty()) {
-                all.add(TestServer.question("GET /v1/kv/", key, 0, hold));
+                all.add(TestServer.query("GET /v1/kv/", key, 0, maxWait));
             }
-            all.add(TestServer.question("GET /v1/kv/", key, 0, hold, "recurse"));
+            all.add(TestServer.query("GET /v1/kv/", key, 0, maxWait, "recurse"));
         }
         return all;
     }
@@ -48,7 +48,7 @@ public final class RandomWrites {
      * Performs one random write. Some writes invalidate a session, which releases or deletes its
      * key.
      */
-    public static void make(TestServer test, SplittableRandom random) {
+    public static void writeOne(TestServer test, SplittableRandom random) {
         String node = "n" + (1 + random.nextInt(2));
         String name = NAMES.get(random.nextInt(NAMES.size()));
         String key = KEYS.get(random.nextInt(KEYS.size()));
@@ -84,10 +84,10 @@ public final class RandomWrites {
 
     /** Locks a key with a new session that is bound to the node's check {@code c}. */
     private static void lock(TestServer test, String node, String key, boolean deletes) {
-        String behaviour = deletes ? Session.DELETE : Session.RELEASE;
-        var wanted = new Session("", "", node, 0, behaviour, "", List.of("c"), null, 0, 0);
+        String behavior = deletes ? Session.DELETE : Session.RELEASE;
+        var requested = new Session("", "", node, 0, behavior, "", List.of("c"), null, 0, 0);
         try {
-            String session = test.begin(wanted);
+            String session = test.createSession(requested);
             test.kv(new KvWrite(KvWrite.Verb.LOCK, key, new byte[] {'l'}, 0, 0, session));
         } catch (ApiException e) {
             // The node or its check does not exist, or the check is critical.

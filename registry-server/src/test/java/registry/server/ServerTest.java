@@ -18,7 +18,7 @@ class ServerTest {
     @AutoClose private final TestServer test = new TestServer();
 
     @Test
-    void whatWasWrittenIsRead() {
+    void readsReturnEarlierWrites() {
         assertThat(test.put("a", "1")).isTrue();
         assertThat(test.text("GET /v1/kv/", "a", "raw")).isEqualTo("1");
         assertThat(
@@ -38,11 +38,11 @@ class ServerTest {
     }
 
     @Test
-    void withoutALeaderNothingIsAnsweredButStaleQuestions() {
+    void servesOnlyStaleReadsWithoutLeader() {
         test.put("a", "1");
         test.consensus.depose();
-        var request = TestServer.question("GET /v1/kv/", "a", 0, Duration.ZERO);
-        assertThatThrownBy(() -> TestServer.get(test.ask(request)))
+        var request = TestServer.query("GET /v1/kv/", "a", 0, Duration.ZERO);
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(request)))
                 .isInstanceOf(CompletionException.class)
                 .hasRootCauseMessage("No cluster leader");
         assertThatThrownBy(() -> test.put("a", "2"))
@@ -50,7 +50,7 @@ class ServerTest {
                 .hasMessage("No cluster leader");
         ApiResponse stale =
                 TestServer.get(
-                        test.ask(
+                        test.callAsync(
                                 ServerRequest.of(KvEndpoint.GET, "a", request.params())
                                         .with(Consistency.STALE)));
         assertThat(stale.found()).isTrue();
@@ -58,42 +58,42 @@ class ServerTest {
     }
 
     @Test
-    void nothingIsAnsweredWhileTheStateIsUnknown() {
+    void rejectsStaleReadsBeforeReceivingAnyState() {
         test.consensus.depose();
         var stale = ServerRequest.of(CatalogEndpoint.NODES).with(Consistency.STALE);
-        assertThatThrownBy(() -> TestServer.get(test.ask(stale)))
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(stale)))
                 .hasRootCauseMessage("No cluster leader");
         // Simulate a new server that knows its leader but has not received any state yet.
         test.consensus.follow("another");
-        assertThatThrownBy(() -> TestServer.get(test.ask(stale)))
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(stale)))
                 .hasRootCauseMessage("No cluster leader");
         test.consensus.elect();
         test.put("a", "1");
         test.consensus.follow("another");
-        assertThat(TestServer.get(test.ask(stale)).queryMeta().leader()).isTrue();
+        assertThat(TestServer.get(test.callAsync(stale)).queryMeta().leader()).isTrue();
     }
 
     @Test
-    void heldQuestionsFailWhenLeadershipIsLost() {
+    void blockingQueriesFailWhenLeadershipIsLost() {
         test.put("a", "1");
-        var held = test.park("GET /v1/kv/", "a", 1);
-        assertThat(held).isNotDone();
+        var blocked = test.startBlockingQuery("GET /v1/kv/", "a", 1);
+        assertThat(blocked).isNotDone();
         test.consensus.depose();
-        assertThatThrownBy(() -> TestServer.get(held)).hasRootCauseMessage("No cluster leader");
+        assertThatThrownBy(() -> TestServer.get(blocked)).hasRootCauseMessage("No cluster leader");
     }
 
     @Test
-    void consistentQuestionsAskTheQuorumFirst() {
+    void consistentReadRequiresConfirmedLeadership() {
         test.put("a", "1");
         var consistent = ServerRequest.of(KvEndpoint.GET, "a").with(Consistency.CONSISTENT);
-        assertThat(TestServer.get(test.ask(consistent)).index()).isEqualTo(1);
+        assertThat(TestServer.get(test.callAsync(consistent)).index()).isEqualTo(1);
         test.consensus.depose();
-        assertThatThrownBy(() -> TestServer.get(test.ask(consistent)))
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent)))
                 .hasRootCauseMessage("No cluster leader");
     }
 
     @Test
-    void leaderAndPeersAreAddresses() {
+    void reportsLeaderAndPeerAddresses() {
         assertThat(test.server.leader()).isEqualTo("127.0.0.1:8300");
         assertThat(test.server.peers()).containsExactly("127.0.0.1:8300");
         test.consensus.depose();

@@ -88,7 +88,7 @@ public final class TestServer implements AutoCloseable {
                 State state,
                 String id,
                 Map<String, String> facts) {
-            List<Runnable> told;
+            List<Runnable> toNotify;
             synchronized (this) {
                 peers.put(
                         name,
@@ -101,9 +101,9 @@ public final class TestServer implements AutoCloseable {
                                 state,
                                 new TreeMap<>(),
                                 new TreeMap<>(facts)));
-                told = List.copyOf(listeners);
+                toNotify = List.copyOf(listeners);
             }
-            told.forEach(Runnable::run);
+            toNotify.forEach(Runnable::run);
         }
 
         @Override
@@ -154,17 +154,17 @@ public final class TestServer implements AutoCloseable {
                             builder.acl = acl;
                             builder.typeOf = definition -> definition.tcp() == null ? "" : "tcp";
                         });
-        var made = new LocalConsensus[1];
-        var into = LocalConsensus.into(made);
+        var created = new LocalConsensus[1];
+        var factory = LocalConsensus.into(created);
         Consumer<String> halt =
                 line -> {
                     throw new AssertionError(line);
                 };
         server =
                 tokens == null
-                        ? new Server(config, into, members, nanos::get, halt)
-                        : new Server(config, tokens, into, members, nanos::get, halt);
-        consensus = made[0];
+                        ? new Server(config, factory, members, nanos::get, halt)
+                        : new Server(config, tokens, factory, members, nanos::get, halt);
+        consensus = created[0];
     }
 
     /** A read that runs on its own thread. */
@@ -190,7 +190,7 @@ public final class TestServer implements AutoCloseable {
         }
 
         /** Cancels the read. */
-        public void drop() {
+        public void abort() {
             thread.interrupt();
         }
     }
@@ -248,7 +248,7 @@ public final class TestServer implements AutoCloseable {
     }
 
     /** Creates a session and returns its ID. */
-    public String begin(Session session) {
+    public String createSession(Session session) {
         return write("PUT /v1/session/create", "", session).path("ID").asText();
     }
 
@@ -283,7 +283,7 @@ public final class TestServer implements AutoCloseable {
         return Json.tree(write(server, request).getBytes(UTF_8));
     }
 
-    public Pending ask(ServerRequest request) {
+    public Pending callAsync(ServerRequest request) {
         return new Pending(() -> server.call(request));
     }
 
@@ -294,7 +294,7 @@ public final class TestServer implements AutoCloseable {
      * @param params parameters such as {@code "tag=a"}, or flag names; {@code "token=secret"} sets
      *     the caller's token
      */
-    public static ServerRequest question(
+    public static ServerRequest query(
             String method, String name, long minIndex, Duration maxWait, String... params) {
         Map<String, List<String>> parsed = new TreeMap<>();
         for (String param : params) {
@@ -312,16 +312,16 @@ public final class TestServer implements AutoCloseable {
         return token == null ? request : request.withToken(token.getFirst());
     }
 
-    public Pending park(String method, String name, long minIndex, String... params) {
-        return ask(question(method, name, minIndex, Duration.ofMinutes(5), params));
+    public Pending startBlockingQuery(String method, String name, long minIndex, String... params) {
+        return callAsync(query(method, name, minIndex, Duration.ofMinutes(5), params));
     }
 
     public ApiResponse get(String method, String name, String... params) {
-        return get(ask(question(method, name, 0, Duration.ZERO, params)));
+        return get(callAsync(query(method, name, 0, Duration.ZERO, params)));
     }
 
-    public static ApiResponse get(Pending answer) {
-        return answer.orTimeout(10, TimeUnit.SECONDS).join();
+    public static ApiResponse get(Pending pending) {
+        return pending.orTimeout(10, TimeUnit.SECONDS).join();
     }
 
     public String text(String method, String name, String... params) {

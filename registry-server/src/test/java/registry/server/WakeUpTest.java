@@ -38,12 +38,12 @@ class WakeUpTest {
     }
 
     @Test
-    void checksDoNotWakeWhoAsksTheCatalogueForServices() {
+    void checkUpdatesDoNotWakeCatalogServiceQueries() {
         service("n1", "web", 1);
         check("n1", "web", "0");
-        var services = test.park("GET /v1/catalog/services", "", 1);
-        var instances = test.park("GET /v1/catalog/service/", "web", 2);
-        var health = test.park("GET /v1/health/service/", "web", 2);
+        var services = test.startBlockingQuery("GET /v1/catalog/services", "", 1);
+        var instances = test.startBlockingQuery("GET /v1/catalog/service/", "web", 2);
+        var health = test.startBlockingQuery("GET /v1/health/service/", "web", 2);
         for (int i = 1; i <= 100; i++) {
             check("n1", "web", "" + i);
         }
@@ -59,13 +59,13 @@ class WakeUpTest {
     }
 
     @Test
-    void otherNodesAndPrefixesDoNotWake() {
+    void writesToOtherNodesAndPrefixesDoNotWakeQueries() {
         service("n1", "web", 1);
         test.put("a/b", "1");
-        var node = test.park("GET /v1/catalog/node/", "n1", 1);
-        var checks = test.park("GET /v1/health/node/", "n1", 1);
-        var tree = test.park("GET /v1/kv/", "a/", 2, "recurse");
-        var key = test.park("GET /v1/kv/", "a", 2);
+        var node = test.startBlockingQuery("GET /v1/catalog/node/", "n1", 1);
+        var checks = test.startBlockingQuery("GET /v1/health/node/", "n1", 1);
+        var tree = test.startBlockingQuery("GET /v1/kv/", "a/", 2, "recurse");
+        var key = test.startBlockingQuery("GET /v1/kv/", "a", 2);
         service("n2", "web", 1);
         check("n2", "web", "");
         test.put("b", "1");
@@ -84,41 +84,41 @@ class WakeUpTest {
     }
 
     @Test
-    void aDroppedQuestionEnds() {
+    void canceledQueryFails() {
         service("n1", "web", 1);
-        var answer = test.park("GET /v1/health/service/", "web", 1);
-        answer.drop();
-        assertThat(answer).failsWithin(Duration.ofMinutes(1));
+        var blocked = test.startBlockingQuery("GET /v1/health/service/", "web", 1);
+        blocked.abort();
+        assertThat(blocked).failsWithin(Duration.ofMinutes(1));
     }
 
     @Test
-    void whoIsHeldWhenTheServerClosesHearsOfIt() {
+    void blockingQueryFailsWhenServerCloses() {
         service("n1", "web", 1);
-        var held = test.park("GET /v1/health/service/", "web", 1);
+        var blocked = test.startBlockingQuery("GET /v1/health/service/", "web", 1);
         test.close();
-        assertThat(held.handle((reply, error) -> error).orTimeout(5, TimeUnit.SECONDS).join())
+        assertThat(blocked.handle((reply, error) -> error).orTimeout(5, TimeUnit.SECONDS).join())
                 .isInstanceOf(ApiException.class);
     }
 
     /** A client that repeats a blocking query until it has seen the last write. */
-    private final class Follower implements Callable<ApiResponse> {
+    private final class Watcher implements Callable<ApiResponse> {
         private final ServerRequest request;
-        private final long until;
-        private volatile long at;
+        private final long targetIndex;
+        private volatile long lastIndex;
 
-        Follower(ServerRequest request, long until) {
+        Watcher(ServerRequest request, long targetIndex) {
             this.request = request;
-            this.at = request.minIndex();
-            this.until = until;
+            this.lastIndex = request.minIndex();
+            this.targetIndex = targetIndex;
         }
 
         @Override
         public ApiResponse call() throws InterruptedException {
             ApiResponse reply;
             do {
-                reply = test.server.call(request.waiting(at, request.maxWait()));
-                at = reply.index();
-            } while (at < until);
+                reply = test.server.call(request.waiting(lastIndex, request.maxWait()));
+                lastIndex = reply.index();
+            } while (lastIndex < targetIndex);
             return reply;
         }
     }
@@ -128,28 +128,31 @@ class WakeUpTest {
      * leaves a watcher blocked for five minutes.
      */
     @Test
-    void noWakeUpIsLostWhileCommitsGoOn() throws Exception {
+    void losesNoWakeupDuringConcurrentCommits() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         int writes = Integer.getInteger("registry.property.commands", 10_000);
-        int followers = 200;
+        int watcherCount = 200;
         for (int round = 0; round < 5; round++) {
             long before = test.consensus.index();
-            List<Follower> all = new ArrayList<>();
+            List<Watcher> all = new ArrayList<>();
             List<TestServer.Pending> seen = new ArrayList<>();
-            for (int i = 0; i < followers; i++) {
+            for (int i = 0; i < watcherCount; i++) {
                 boolean kv = i % 2 == 0;
-                Duration hold = Duration.ofMinutes(5);
+                Duration maxWait = Duration.ofMinutes(5);
                 ServerRequest request =
                         kv
-                                ? TestServer.question(
-                                        "GET /v1/kv/", "k" + i % 4, before + 1, hold, "recurse")
-                                : TestServer.question(
-                                        "GET /v1/health/service/", "s" + i % 4, before + 1, hold);
+                                ? TestServer.query(
+                                        "GET /v1/kv/", "k" + i % 4, before + 1, maxWait, "recurse")
+                                : TestServer.query(
+                                        "GET /v1/health/service/",
+                                        "s" + i % 4,
+                                        before + 1,
+                                        maxWait);
                 // The last eight writes touch each name once.
-                var follower = new Follower(request, before + writes / 5 + 1);
-                all.add(follower);
-                seen.add(new TestServer.Pending(follower));
+                var watcher = new Watcher(request, before + writes / 5 + 1);
+                all.add(watcher);
+                seen.add(new TestServer.Pending(watcher));
             }
             for (int i = 0; i < writes / 5; i++) {
                 int n = random.nextInt(4);
@@ -166,7 +169,7 @@ class WakeUpTest {
             assertThat(CompletableFuture.allOf(seen.toArray(TestServer.Pending[]::new)))
                     .as(
                             "-Dregistry.seed=%d, blocked at %s",
-                            seed, all.stream().map(f -> f.at).distinct().toList())
+                            seed, all.stream().map(f -> f.lastIndex).distinct().toList())
                     .succeedsWithin(20, TimeUnit.SECONDS);
         }
     }
@@ -176,7 +179,7 @@ class WakeUpTest {
      * can mask a lost wakeup.
      */
     @Test
-    void aWriteThatMeetsAParkingQuestionIsNotMissed() throws Exception {
+    void losesNoWakeupWhenWriteRacesWithRegistration() throws Exception {
         int rounds = Integer.getInteger("registry.property.commands", 4_000);
         var start = new AtomicInteger();
         Thread writer =
@@ -200,8 +203,7 @@ class WakeUpTest {
             }
             ApiResponse reply =
                     test.server.call(
-                            TestServer.question(
-                                    "GET /v1/kv/", "race", index, Duration.ofMinutes(1)));
+                            TestServer.query("GET /v1/kv/", "race", index, Duration.ofMinutes(1)));
             assertThat(reply.index()).as("round %d", round).isEqualTo(index + 1);
         }
         writer.join();

@@ -29,28 +29,28 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class AccessControlIT {
-    private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final String MANAGER = "manager";
-    private static final String WORKER = "aaaaaaaa-1111-2222-3333-444444444444";
-    private static final Duration PACE = Duration.ofMillis(20);
-    private static final Duration ASK = Duration.ofSeconds(5);
-    private static final Duration WELL = Duration.ofMinutes(3);
+    private static final String GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    private static final String MANAGEMENT_TOKEN = "manager";
+    private static final String WORKER_TOKEN = "aaaaaaaa-1111-2222-3333-444444444444";
+    private static final Duration REQUEST_INTERVAL = Duration.ofMillis(20);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(3);
 
-    private static final String RULES =
+    private static final String WORKER_POLICY =
             """
             {"Name": "worker", "Rules": "key_prefix \\"\\" { policy = \\"write\\" } \
             service_prefix \\"\\" { policy = \\"write\\" } session_prefix \\"\\" { policy = \\"write\\" } \
             node_prefix \\"\\" { policy = \\"read\\" }"}
             """;
 
-    private final ActiveFaults weather = new ActiveFaults();
+    private final ActiveFaults activeFaults = new ActiveFaults();
 
     /**
      * A workload of requests that the worker token permits. A denied request or a response that is
      * filtered by ACLs is a violation.
      */
-    private static final class AllowedCalls extends Workload {
-        private static final List<String> READS =
+    private static final class PermittedRequests extends Workload {
+        private static final List<String> READ_PATHS =
                 List.of(
                         "/v1/kv/allowed?recurse",
                         "/v1/health/service/allowed",
@@ -58,152 +58,164 @@ final class AccessControlIT {
                         "/v1/catalog/nodes",
                         "/v1/agent/services");
 
-        private final Set<String> refused = new ConcurrentSkipListSet<>();
-        private final AtomicLong answered = new AtomicLong();
+        private final Set<String> denials = new ConcurrentSkipListSet<>();
+        private final AtomicLong successCount = new AtomicLong();
 
-        AllowedCalls(List<URI> agents) {
-            super(ASK.multipliedBy(2));
-            agents.forEach(agent -> caller(agent, this::callAll));
+        PermittedRequests(List<URI> agents) {
+            super(REQUEST_TIMEOUT.multipliedBy(2));
+            agents.forEach(agent -> addWorker(agent, this::sendAll));
         }
 
-        private void callAll(RegistryClient client) throws InterruptedException {
-            call(client, "PUT", "/v1/kv/allowed", "x");
-            call(client, "PUT", "/v1/agent/service/register", "{\"Name\": \"allowed\"}");
-            for (String read : READS) {
-                call(client, "GET", read, "");
+        private void sendAll(RegistryClient client) throws InterruptedException {
+            send(client, "PUT", "/v1/kv/allowed", "x");
+            send(client, "PUT", "/v1/agent/service/register", "{\"Name\": \"allowed\"}");
+            for (String read : READ_PATHS) {
+                send(client, "GET", read, "");
             }
         }
 
-        private void call(RegistryClient client, String method, String path, String body)
+        private void send(RegistryClient client, String method, String path, String body)
                 throws InterruptedException {
-            LockSupport.parkNanos(PACE.toNanos());
+            LockSupport.parkNanos(REQUEST_INTERVAL.toNanos());
             try {
-                var answer = client.send(method, path, body.getBytes(UTF_8), ASK);
-                boolean filtered = answer.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
-                if (answer.status() == 403 || filtered) {
-                    refused.add(
+                var response = client.send(method, path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
+                boolean filtered = response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
+                if (response.status() == 403 || filtered) {
+                    denials.add(
                             "%s %s at %s with token \"%s\": %s"
                                     .formatted(
                                             method,
                                             path,
                                             client.agent(),
                                             token(),
-                                            filtered ? "filtered" : answer.text()));
-                } else if (answer.status() == 200) {
-                    answered.incrementAndGet();
+                                            filtered ? "filtered" : response.text()));
+                } else if (response.status() == 200) {
+                    successCount.incrementAndGet();
                 }
-            } catch (IOException unanswered) {
+            } catch (IOException e) {
                 // The agent is down, which is expected during a restart.
             }
         }
 
         @Override
         List<String> violations() {
-            return List.copyOf(refused);
+            return List.copyOf(denials);
         }
     }
 
-    private static Map<String, Object> acl(String policy) {
+    private static Map<String, Object> aclConfig(String policy) {
         return Map.of(
                 "enabled",
                 true,
                 "default_policy",
                 policy,
                 "tokens",
-                Map.of("initial_management", MANAGER));
+                Map.of("initial_management", MANAGEMENT_TOKEN));
     }
 
     @Tag("soak")
     @Test
-    void aClusterAtWorkGoesFromOpenToDeny() throws Exception {
+    void enablesDefaultDenyWithoutDisruptingWorkloads() throws Exception {
         Cluster.Builder plan =
-                Cluster.of(3).clients(2).later(1).with("encrypt", KEY).token(MANAGER);
+                Cluster.of(3)
+                        .clients(2)
+                        .later(1)
+                        .with("encrypt", GOSSIP_KEY)
+                        .token(MANAGEMENT_TOKEN);
         try (Cluster cluster = plan.start()) {
-            Node newcomer = cluster.node("s4");
+            Node newServer = cluster.node("s4");
             List<Node> nodes = new ArrayList<>(cluster.nodes());
-            nodes.remove(newcomer);
+            nodes.remove(newServer);
             List<Node> servers = new ArrayList<>(cluster.servers());
-            servers.remove(newcomer);
+            servers.remove(newServer);
             var agents = new TreeMap<String, URI>();
             nodes.forEach(node -> agents.put(node.name(), node.client().agent()));
-            List<URI> all = List.copyOf(agents.values());
-            try (var calls = new AllowedCalls(all);
-                    var registers = new Registers(all, 1, PACE);
-                    var acknowledged = new DurabilityWorkload(all, PACE);
-                    var locks = new Locks("a", all, 1, PACE);
-                    var watchers = new Watchers(all, weather, Duration.ofSeconds(15));
-                    var deaths = new FalseFailureChecker(agents, weather)) {
-                List<Workload> work =
-                        List.of(calls, registers, acknowledged, locks, watchers, deaths);
-                work.forEach(Workload::start);
+            List<URI> agentUris = List.copyOf(agents.values());
+            try (var permittedRequests = new PermittedRequests(agentUris);
+                    var registers = new RegisterWorkload(agentUris, 1, REQUEST_INTERVAL);
+                    var durability = new DurabilityWorkload(agentUris, REQUEST_INTERVAL);
+                    var locks = new LockWorkload("a", agentUris, 1, REQUEST_INTERVAL);
+                    var watchers =
+                            new WatchWorkload(agentUris, activeFaults, Duration.ofSeconds(15));
+                    var failureChecker = new FalseFailureChecker(agents, activeFaults)) {
+                List<Workload> workloads =
+                        List.of(
+                                permittedRequests,
+                                registers,
+                                durability,
+                                locks,
+                                watchers,
+                                failureChecker);
+                workloads.forEach(Workload::start);
                 for (Node server : servers) {
-                    server.agent().reconfigure("acl", acl("warn"));
-                    restart(cluster, List.of(server), deaths);
+                    server.agent().reconfigure("acl", aclConfig("warn"));
+                    restart(cluster, List.of(server), failureChecker);
                 }
-                put(nodes.getFirst(), "/v1/acl/policy", RULES);
+                put(nodes.getFirst(), "/v1/acl/policy", WORKER_POLICY);
                 String token =
                         "{\"SecretID\": \"%s\", \"Policies\": [{\"Name\": \"worker\"}]}"
-                                .formatted(WORKER);
-                assertThat(put(nodes.getFirst(), "/v1/acl/token", token)).contains(WORKER);
+                                .formatted(WORKER_TOKEN);
+                assertThat(put(nodes.getFirst(), "/v1/acl/token", token)).contains(WORKER_TOKEN);
                 for (Node node : nodes) {
                     // This token applies to the services that were registered without a token.
                     put(
                             node,
                             "/v1/agent/token/config_file_service_registration",
-                            "{\"Token\": \"%s\"}".formatted(WORKER));
+                            "{\"Token\": \"%s\"}".formatted(WORKER_TOKEN));
                 }
-                for (Workload each : work) {
-                    each.use(WORKER);
+                for (Workload workload : workloads) {
+                    workload.useToken(WORKER_TOKEN);
                 }
                 for (Node server : servers) {
-                    server.agent().reconfigure("acl", acl("deny"));
-                    restart(cluster, List.of(server), deaths);
+                    server.agent().reconfigure("acl", aclConfig("deny"));
+                    restart(cluster, List.of(server), failureChecker);
                 }
                 assertThat(nodes.getLast().cli("kv", "get", "allowed").exit()).isNotZero();
-                restart(cluster, nodes, deaths);
-                restart(cluster, List.of(cluster.awaitLeader()), deaths);
-                newcomer.agent().reconfigure("acl", acl("deny"));
-                cluster.restart(List.of(newcomer));
+                restart(cluster, nodes, failureChecker);
+                restart(cluster, List.of(cluster.awaitLeader()), failureChecker);
+                newServer.agent().reconfigure("acl", aclConfig("deny"));
+                cluster.restart(List.of(newServer));
 
-                long before = calls.answered.get();
-                await().atMost(WELL).until(() -> calls.answered.get() > before + 100);
+                long before = permittedRequests.successCount.get();
+                await().atMost(RECOVERY_TIMEOUT)
+                        .until(() -> permittedRequests.successCount.get() > before + 100);
                 var violations = new ArrayList<String>();
-                for (Workload each : work) {
-                    each.stop();
+                for (Workload workload : workloads) {
+                    workload.stop();
                 }
-                for (Workload each : work) {
-                    violations.addAll(each.violations());
+                for (Workload workload : workloads) {
+                    violations.addAll(workload.violations());
                 }
                 System.out.printf(
                         "access control: %d permitted requests, %d register operations, %d "
                                 + "acknowledged writes, %d lock acquisitions, %d watch rounds%n",
-                        calls.answered.get(),
-                        registers.answered(),
-                        acknowledged.count(),
+                        permittedRequests.successCount.get(),
+                        registers.completedCount(),
+                        durability.count(),
                         locks.count(),
                         watchers.rounds());
-                violations.addAll(Replicas.differences(cluster));
+                violations.addAll(ReplicaChecker.differences(cluster));
                 assertThat(violations).isEmpty();
             }
         }
     }
 
     /** Kills and restarts the nodes, then waits until the catalog shows no failed node. */
-    private void restart(Cluster cluster, List<Node> victims, FalseFailureChecker deaths) {
-        weather.trouble(victims);
+    private void restart(Cluster cluster, List<Node> victims, FalseFailureChecker failureChecker) {
+        activeFaults.begin(victims);
         cluster.kill(victims);
         if (victims.size() == 1) {
             cluster.awaitLeader();
         }
         cluster.restart(victims);
         cluster.awaitMembers(cluster.nodes().size() - 1);
-        await().atMost(WELL).until(() -> deaths.dead().isEmpty());
-        weather.calm();
+        await().atMost(RECOVERY_TIMEOUT).until(() -> failureChecker.failedNodes().isEmpty());
+        activeFaults.clear();
     }
 
     private static String put(Node node, String path, String body) throws Exception {
-        var answer = node.client().put(path, body.getBytes(UTF_8), ASK);
-        assertThat(answer.status()).as(path + ": " + answer.text()).isEqualTo(200);
-        return answer.text();
+        var response = node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
+        assertThat(response.status()).as(path + ": " + response.text()).isEqualTo(200);
+        return response.text();
     }
 }

@@ -10,36 +10,36 @@ import registry.it.Node;
  * expected failures from violations. This class is thread-safe.
  */
 final class ActiveFaults {
-    private final Set<String> troubled = ConcurrentHashMap.newKeySet();
-    private volatile long calmSince = System.nanoTime();
-    private volatile boolean calm = true;
+    private final Set<String> affectedNodes = ConcurrentHashMap.newKeySet();
+    private volatile long faultFreeSinceNanos = System.nanoTime();
+    private volatile boolean faultFree = true;
 
     /**
      * Records the start of a fault on these nodes. Workloads must not expect responses from all
      * nodes until {@link #clear} is called.
      */
-    void trouble(Collection<Node> nodes) {
-        calm = false;
-        nodes.forEach(node -> troubled.add(node.name()));
+    void begin(Collection<Node> nodes) {
+        faultFree = false;
+        nodes.forEach(node -> affectedNodes.add(node.name()));
     }
 
     /** Records that all nodes have recovered. */
-    void calm() {
-        troubled.clear();
-        calmSince = System.nanoTime();
-        calm = true;
+    void clear() {
+        affectedNodes.clear();
+        faultFreeSinceNanos = System.nanoTime();
+        faultFree = true;
     }
 
-    boolean isTroubled(String node) {
-        return troubled.contains(node);
+    boolean isAffected(String node) {
+        return affectedNodes.contains(node);
     }
 
-    boolean isCalm() {
-        return calm;
+    boolean isFaultFree() {
+        return faultFree;
     }
 
     /** Returns the {@link System#nanoTime} at which the cluster recovered from the last fault. */
-    long calmSince() {
-        return calmSince;
+    long faultFreeSinceNanos() {
+        return faultFreeSinceNanos;
     }
 }

@@ -29,49 +29,56 @@ import registry.it.Soak;
  */
 @ExtendWith(NodeLogs.class)
 final class BootstrapPowerLossIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
-    private static final int ALL_BUT_ONE = 3;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
+    private static final int FULL_OUTAGES_PER_CYCLE = 3;
 
     @Test
-    void serversThatLoseTheirPowerAtOnceStartAgain() throws Exception {
-        cut(round -> round < 1);
+    void serversRecoverFromPowerLossDuringBootstrap() throws Exception {
+        runRounds(round -> round < 1);
     }
 
     @Tag("soak")
     @Test
-    void serversThatLoseTheirPowerAtOnceStartAgainEachTime() throws Exception {
-        cut(Soak.rounds());
+    void serversRecoverFromPowerLossDuringBootstrapInEveryRound() throws Exception {
+        runRounds(Soak.rounds());
     }
 
-    private static void cut(IntPredicate more) throws Exception {
+    private static void runRounds(IntPredicate shouldRunRound) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         System.out.println("bootstrap power loss: seed " + seed);
         int acknowledged = 0;
-        int time = 0;
-        for (; more.test(time); time++) {
+        int roundNumber = 0;
+        for (; shouldRunRound.test(roundNumber); roundNumber++) {
             try (Cluster cluster = Cluster.of(3).disks(64).prepare()) {
                 // One server loses power in every fourth round, and all servers do in the other
                 // rounds.
-                boolean one = time % (ALL_BUT_ONE + 1) == ALL_BUT_ONE;
+                boolean singleVictim =
+                        roundNumber % (FULL_OUTAGES_PER_CYCLE + 1) == FULL_OUTAGES_PER_CYCLE;
                 List<Node> victims =
-                        one ? List.of(cluster.nodes().get(random.nextInt(3))) : cluster.nodes();
+                        singleVictim
+                                ? List.of(cluster.nodes().get(random.nextInt(3)))
+                                : cluster.nodes();
                 acknowledged +=
-                        cut(
+                        cutPowerAndVerify(
                                 cluster,
                                 victims,
                                 random.nextBoolean(),
                                 random.nextInt(1_000),
-                                "seed %d round %d".formatted(seed, time));
+                                "seed %d round %d".formatted(seed, roundNumber));
             }
         }
         System.out.printf(
                 "bootstrap power loss: %d power cuts, %d acknowledged writes, none lost, seed %d%n",
-                time, acknowledged, seed);
+                roundNumber, acknowledged, seed);
     }
 
-    private static int cut(
-            Cluster cluster, List<Node> victims, boolean whenWritten, int afterMillis, String round)
+    private static int cutPowerAndVerify(
+            Cluster cluster,
+            List<Node> victims,
+            boolean afterFirstWrite,
+            int delayMillis,
+            String round)
             throws Exception {
         Set<String> acknowledged = ConcurrentHashMap.newKeySet();
         cluster.nodes().forEach(Node::spawn);
@@ -83,11 +90,11 @@ final class BootstrapPowerLossIT {
                 .pollInterval(Duration.ofMillis(5))
                 .atMost(Duration.ofSeconds(60))
                 .until(() ->
-                        whenWritten
+                        afterFirstWrite
                                 ? !acknowledged.isEmpty()
                                 : victims.stream()
                                         .anyMatch(node -> Files.exists(node.agent().dataDir())));
-        LockSupport.parkNanos(afterMillis * 1_000_000L);
+        LockSupport.parkNanos(delayMillis * 1_000_000L);
         cluster.cutPower(victims);
         // Servers that still have power may acknowledge an in-flight write after the power cut.
         for (Thread writer : writers) {
@@ -112,7 +119,7 @@ final class BootstrapPowerLossIT {
                     .as("%s: key %s, which was acknowledged before the power cut", round, key)
                     .isEqualTo(200);
         }
-        assertThat(Replicas.differences(cluster)).as(round).isEmpty();
+        assertThat(ReplicaChecker.differences(cluster)).as(round).isEmpty();
         return acknowledged.size();
     }
 
@@ -123,7 +130,7 @@ final class BootstrapPowerLossIT {
                 if (put(node, key)) {
                     acknowledged.add(key);
                 }
-            } catch (IOException notYet) {
+            } catch (IOException notListening) {
                 LockSupport.parkNanos(10_000_000);
             } catch (InterruptedException e) {
                 return;
@@ -132,6 +139,6 @@ final class BootstrapPowerLossIT {
     }
 
     private static boolean put(Node node, String key) throws IOException, InterruptedException {
-        return node.client().put("/v1/kv/" + key, "x".getBytes(UTF_8), PATIENCE).isOk();
+        return node.client().put("/v1/kv/" + key, "x".getBytes(UTF_8), REQUEST_TIMEOUT).isOk();
     }
 }

@@ -24,67 +24,72 @@ import registry.it.Node;
  * its responses with Consul's.
  */
 final class ClientAgentIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private static Cluster cluster;
-    private static Node one;
-    private static Node other;
+    private static Node firstClient;
+    private static Node secondClient;
 
-    @TempDir private Path folder;
+    @TempDir private Path tempDir;
 
     @BeforeAll
     static void start() {
-        cluster = SharedCluster.whole();
-        one = cluster.node("c1");
-        other = cluster.node("c2");
+        cluster = SharedCluster.healthy();
+        firstClient = cluster.node("c1");
+        secondClient = cluster.node("c2");
     }
 
     private static Response get(Node node, String path) throws Exception {
-        return node.client().get(path, PATIENCE);
+        return node.client().get(path, TIMEOUT);
     }
 
-    private static JsonNode json(Node node, String path) throws Exception {
-        Response answer = get(node, path);
-        assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
-        return JSON.readTree(answer.body());
+    private static JsonNode getJson(Node node, String path) throws Exception {
+        Response response = get(node, path);
+        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
+        return JSON.readTree(response.body());
     }
 
     private static String put(Node node, String path, String body) throws Exception {
-        Response answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
-        assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
-        return answer.text().strip();
+        Response response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
+        return response.text().strip();
     }
 
     @Test
     void eventsReachClients() throws Exception {
-        put(one, "/v1/event/fire/deploy", "now");
-        await().atMost(PATIENCE).until(() -> json(other, "/v1/event/list?name=deploy").size() == 1);
-        assertThat(json(other, "/v1/event/list?name=deploy").get(0).get("Payload").asText())
+        put(firstClient, "/v1/event/fire/deploy", "now");
+        await().atMost(TIMEOUT)
+                .until(() -> getJson(secondClient, "/v1/event/list?name=deploy").size() == 1);
+        assertThat(
+                        getJson(secondClient, "/v1/event/list?name=deploy")
+                                .get(0)
+                                .get("Payload")
+                                .asText())
                 .isEqualTo("bm93");
     }
 
     @Test
-    void aSnapshotIsSavedAndRestoredThroughAClient() throws Exception {
-        put(one, "/v1/kv/saved", "before");
+    void savesAndRestoresSnapshotThroughClientAgent() throws Exception {
+        put(firstClient, "/v1/kv/saved", "before");
         var saved = new ByteArrayOutputStream();
-        assertThat(one.client().download("/v1/snapshot", saved).status()).isEqualTo(200);
-        Path file = Files.write(folder.resolve("state.snap"), saved.toByteArray());
-        Launcher.Result inspected = one.cli("snapshot", "inspect", file.toString());
+        assertThat(firstClient.client().download("/v1/snapshot", saved).status()).isEqualTo(200);
+        Path file = Files.write(tempDir.resolve("state.snap"), saved.toByteArray());
+        Launcher.Result inspected = firstClient.cli("snapshot", "inspect", file.toString());
         assertThat(inspected.exit()).as(inspected.all()).isZero();
-        put(one, "/v1/kv/saved", "after");
-        Response restored = other.client().upload("/v1/snapshot", file);
+        put(firstClient, "/v1/kv/saved", "after");
+        Response restored = secondClient.client().upload("/v1/snapshot", file);
         assertThat(restored.status()).as(restored.text()).isEqualTo(200);
-        assertThat(get(one, "/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
+        assertThat(get(firstClient, "/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
     }
 
     /** Verifies that callers cannot mistake an unreachable cluster for an empty result. */
     @Test
-    void beforeTheFirstContactItIsAnErrorAndNeverAnEmptyAnswer() throws Exception {
-        try (Cluster lonely = Cluster.of(1).clients(1).prepare()) {
-            Node client = lonely.node("c1");
+    void returnsErrorInsteadOfEmptyResultBeforeFirstServerContact() throws Exception {
+        try (Cluster unstartedCluster = Cluster.of(1).clients(1).prepare()) {
+            Node client = unstartedCluster.node("c1");
             client.spawn();
-            await().atMost(PATIENCE)
+            await().atMost(TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> get(client, "/v1/agent/self").status() == 200);
             for (String path :
@@ -96,16 +101,16 @@ final class ClientAgentIT {
                             "/v1/catalog/services",
                             "/v1/health/service/web?stale",
                             "/v1/health/state/any?consistent")) {
-                Response answer = get(client, path);
-                assertThat(answer.status()).as(path).isEqualTo(500);
-                assertThat(answer.text()).as(path).contains("No known Consul servers");
+                Response response = get(client, path);
+                assertThat(response.status()).as(path).isEqualTo(500);
+                assertThat(response.text()).as(path).contains("No known Consul servers");
             }
             assertThat(get(client, "/v1/status/leader").text()).isEqualTo("\"\"");
-            lonely.node("s1").restart();
-            await().atMost(PATIENCE)
+            unstartedCluster.node("s1").restart();
+            await().atMost(TIMEOUT)
                     .until(() ->
                             get(client, "/v1/catalog/nodes").status() == 200
-                                    && json(client, "/v1/catalog/nodes").size() == 2);
+                                    && getJson(client, "/v1/catalog/nodes").size() == 2);
         }
     }
 }

@@ -21,7 +21,7 @@ import registry.it.NodeLogs;
 @ExtendWith(NodeLogs.class)
 final class ClientRestartIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final Duration PROMISED_DOWNTIME = Duration.ofSeconds(5);
+    private static final Duration MAX_TOLERATED_DOWNTIME = Duration.ofSeconds(5);
 
     @Test
     void documentedRestartsKeepServicesAndLocks(@TempDir Path runtime) throws Exception {
@@ -73,7 +73,7 @@ final class ClientRestartIT {
         client.agent().awaitExit(TIMEOUT);
         assertThat(client.agent().log()).doesNotContain("graceful=true");
         client.restart();
-        boolean inTime = System.nanoTime() - stopped < PROMISED_DOWNTIME.toNanos();
+        boolean inTime = System.nanoTime() - stopped < MAX_TOLERATED_DOWNTIME.toNanos();
         String actual = state(server);
         assumeTrue(inTime || actual.equals(expected), "the restart took more than five seconds");
         assertThat(actual).as("after SIG" + signal).isEqualTo(expected);

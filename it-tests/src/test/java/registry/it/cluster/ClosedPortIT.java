@@ -26,25 +26,25 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class ClosedPortIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
-    private static final Duration LONG = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * How long a test verifies that the leader does not change. This is longer than an unreachable
      * leader waits before it transfers leadership.
      */
-    private static final Duration STAYS = Duration.ofSeconds(17);
+    private static final Duration OBSERVATION_PERIOD = Duration.ofSeconds(17);
 
     private Cluster cluster;
     private Node leader;
-    private List<Node> others;
+    private List<Node> followers;
 
     @BeforeEach
     void start() {
-        cluster = SharedCluster.whole();
+        cluster = SharedCluster.healthy();
         Assumptions.assumeTrue(cluster.hasNetwork());
         leader = cluster.awaitLeader();
-        others = cluster.servers().stream().filter(server -> server != leader).toList();
+        followers = cluster.servers().stream().filter(server -> server != leader).toList();
     }
 
     @AfterEach
@@ -53,20 +53,21 @@ final class ClosedPortIT {
     }
 
     private static Response write(Node node) throws Exception {
-        return node.client().put("/v1/kv/closed/port", "x".getBytes(UTF_8), PATIENCE);
+        return node.client().put("/v1/kv/closed/port", "x".getBytes(UTF_8), REQUEST_TIMEOUT);
     }
 
     @Test
-    void anotherServerLeadsWhenNobodyReachesTheLeader() {
+    void changesLeaderWhenLeaderPortIsBlocked() {
         cluster.closePort(List.of(leader), cluster.nodes());
-        await().atMost(LONG).until(() -> cluster.leader().filter(others::contains).isPresent());
+        await().atMost(TIMEOUT)
+                .until(() -> cluster.leader().filter(followers::contains).isPresent());
         // The former leader accepts no connections, so it forwards requests through another
         // server.
         for (Node node : cluster.nodes()) {
-            await().atMost(LONG)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() -> assertThat(write(node).text()).contains("true"));
         }
-        await().atMost(LONG)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.node("c1").cli("status").out())
                                 .contains(
@@ -80,21 +81,21 @@ final class ClosedPortIT {
      */
     @Tag("soak")
     @Test
-    void aLeaderStaysWhenNobodyElseReachesAQuorum() throws Exception {
-        Node mute = others.getFirst();
-        others.getLast().kill();
-        cluster.closePort(cluster.servers(), List.of(mute));
-        await().atMost(LONG)
+    void keepsLeaderWhenNoOtherServerCanReachQuorum() throws Exception {
+        Node blockedFollower = followers.getFirst();
+        followers.getLast().kill();
+        cluster.closePort(cluster.servers(), List.of(blockedFollower));
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
-                    Launcher.Result status = mute.cli("status");
+                    Launcher.Result status = blockedFollower.cli("status");
                     assertThat(status.out())
                             .contains("cannot connect to " + leader.address() + ":8300")
                             .contains("last known state");
                 });
-        assertThat(write(mute).text())
+        assertThat(write(blockedFollower).text())
                 .contains("the leader at " + leader.address() + ":8300 is not responding");
-        await().during(STAYS)
-                .atMost(LONG)
+        await().during(OBSERVATION_PERIOD)
+                .atMost(TIMEOUT)
                 .until(() -> write(cluster.node("c1")).text().contains("true"));
         assertThat(cluster.leader()).contains(leader);
     }
@@ -106,39 +107,40 @@ final class ClosedPortIT {
     @Tag("soak")
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void oneClosedPortStopsNobodyElse(boolean incoming) {
-        for (Node cut : cluster.servers()) {
-            List<Node> rest = cluster.nodes().stream().filter(node -> node != cut).toList();
-            cluster.closePort(incoming ? List.of(cut) : rest, incoming ? rest : List.of(cut));
+    void blockingOneServerDoesNotAffectWritesOnOtherNodes(boolean incoming) {
+        for (Node blocked : cluster.servers()) {
+            List<Node> rest = cluster.nodes().stream().filter(node -> node != blocked).toList();
+            cluster.closePort(
+                    incoming ? List.of(blocked) : rest, incoming ? rest : List.of(blocked));
             for (Node node : cluster.nodes()) {
-                String said = incoming || node != cut ? "true" : ":8300 is not responding";
-                await().atMost(LONG)
-                        .untilAsserted(() -> assertThat(write(node).text()).contains(said));
+                String expected = incoming || node != blocked ? "true" : ":8300 is not responding";
+                await().atMost(TIMEOUT)
+                        .untilAsserted(() -> assertThat(write(node).text()).contains(expected));
             }
             cluster.heal();
-            await().atMost(LONG)
-                    .untilAsserted(() -> assertThat(write(cut).text()).contains("true"));
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() -> assertThat(write(blocked).text()).contains("true"));
         }
     }
 
     @Tag("soak")
     @Test
-    void aLeaderStaysWhileNobodyAsks() {
-        await().during(STAYS)
-                .atMost(LONG)
+    void keepsLeaderWhileClusterIsIdle() {
+        await().during(OBSERVATION_PERIOD)
+                .atMost(TIMEOUT)
                 .until(() -> cluster.leader().filter(leader::equals).isPresent());
     }
 
     @Tag("soak")
     @Test
-    void theClusterComesBackWhenAllPortsWereClosed() {
+    void recoversAfterAllServerPortsWereBlocked() {
         cluster.closePort(cluster.servers(), cluster.nodes());
         for (Node node : cluster.nodes()) {
-            await().atMost(LONG)
+            await().atMost(TIMEOUT)
                     .untilAsserted(() -> assertThat(node.cli("status").all()).contains(":8300"));
         }
         cluster.heal();
-        await().atMost(LONG)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(write(cluster.node("c1")).text()).contains("true"));
     }
 }

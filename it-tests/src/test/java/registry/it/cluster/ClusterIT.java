@@ -25,12 +25,12 @@ import registry.it.Node;
  * cleanup.
  */
 final class ClusterIT {
-    private static final Duration SOON = Duration.ofSeconds(2);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * A script that counts datagrams until its standard input is closed and no datagram is pending.
      */
-    private static final String RECEIVE =
+    private static final String COUNT_DATAGRAMS_SCRIPT =
             """
             import select, socket, sys
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -43,27 +43,27 @@ final class ClusterIT {
             print(count)
             """;
 
-    private static final String SEND =
+    private static final String SEND_DATAGRAMS_SCRIPT =
             """
             import socket
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             for i in range(200):
                 s.sendto(b'x', ('%s', 9))
             """;
-    private static final String CONNECT =
+    private static final String CONNECT_SCRIPT =
             """
             import socket
             socket.create_connection(('%s', 99), 2)
             """;
 
-    private static final String TIME_OF_A_CONNECTION =
+    private static final String CONNECT_LATENCY_SCRIPT =
             """
             import socket, time
             began = time.monotonic()
             socket.create_connection(('%s', 99), 10)
             print(int((time.monotonic() - began) * 1000))
             """;
-    private static final String TIME_OF_A_DATAGRAM =
+    private static final String DATAGRAM_LATENCY_SCRIPT =
             """
             import socket, time
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -72,7 +72,7 @@ final class ClusterIT {
             began = float(s.recv(99))
             print(int((time.monotonic() - began) * 1000))
             """;
-    private static final String SEND_THE_TIME =
+    private static final String SEND_TIMESTAMP_SCRIPT =
             """
             import socket, time
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -80,53 +80,53 @@ final class ClusterIT {
             """;
 
     @Test
-    void whatIsLostOnTheWayIsLostInThisDirectionOnly() throws Exception {
+    void dropsPacketsOnlyInConfiguredDirection() throws Exception {
         try (Cluster cluster = Cluster.of(1).clients(1).prepare()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Node one = cluster.node("s1");
             Node other = cluster.node("c1");
-            assertThat(arriving(one, other)).isEqualTo(200);
-            assertThat(connects(one, other)).isTrue();
+            assertThat(countDeliveredDatagrams(one, other)).isEqualTo(200);
+            assertThat(canConnect(one, other)).isTrue();
             cluster.loseEverywhere(20);
-            assertThat(arriving(one, other)).isBetween(120, 190);
+            assertThat(countDeliveredDatagrams(one, other)).isBetween(120, 190);
             cluster.isolate(one);
-            assertThat(arriving(one, other)).isZero();
-            assertThat(arriving(other, one)).isZero();
+            assertThat(countDeliveredDatagrams(one, other)).isZero();
+            assertThat(countDeliveredDatagrams(other, one)).isZero();
             cluster.heal();
             cluster.cut(one, other);
-            assertThat(arriving(one, other)).isZero();
-            assertThat(arriving(other, one)).isEqualTo(200);
+            assertThat(countDeliveredDatagrams(one, other)).isZero();
+            assertThat(countDeliveredDatagrams(other, one)).isEqualTo(200);
             cluster.heal();
             cluster.blockUdp();
-            assertThat(arriving(one, other)).isZero();
-            assertThat(connects(one, other)).isTrue();
+            assertThat(countDeliveredDatagrams(one, other)).isZero();
+            assertThat(canConnect(one, other)).isTrue();
         }
     }
 
     @Tag("soak")
     @Test
-    void whatIsDelayedArrivesLaterBothWays() throws Exception {
+    void delaysPacketsInBothDirections() throws Exception {
         try (Cluster cluster = Cluster.of(1).clients(2).prepare()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Node slow = cluster.node("s1");
             Node one = cluster.node("c1");
             Node other = cluster.node("c2");
             cluster.delay(slow, Duration.ofMillis(300));
-            assertThat(connecting(one, slow)).isGreaterThanOrEqualTo(600);
-            assertThat(connecting(slow, one)).isGreaterThanOrEqualTo(600);
-            assertThat(lateness(one, slow)).isGreaterThanOrEqualTo(300);
-            assertThat(lateness(slow, one)).isGreaterThanOrEqualTo(300);
-            await().atMost(10, SECONDS).until(() -> connecting(one, other) < 300);
+            assertThat(connectLatencyMillis(one, slow)).isGreaterThanOrEqualTo(600);
+            assertThat(connectLatencyMillis(slow, one)).isGreaterThanOrEqualTo(600);
+            assertThat(datagramLatencyMillis(one, slow)).isGreaterThanOrEqualTo(300);
+            assertThat(datagramLatencyMillis(slow, one)).isGreaterThanOrEqualTo(300);
+            await().atMost(10, SECONDS).until(() -> connectLatencyMillis(one, other) < 300);
             cluster.delay(slow, Duration.ofMillis(100));
-            await().atMost(10, SECONDS).until(() -> connecting(one, slow) < 600);
+            await().atMost(10, SECONDS).until(() -> connectLatencyMillis(one, slow) < 600);
             cluster.heal();
-            await().atMost(10, SECONDS).until(() -> connecting(one, slow) < 100);
-            await().atMost(10, SECONDS).until(() -> lateness(slow, one) < 100);
+            await().atMost(10, SECONDS).until(() -> connectLatencyMillis(one, slow) < 100);
+            await().atMost(10, SECONDS).until(() -> datagramLatencyMillis(slow, one) < 100);
         }
     }
 
     @Test
-    void withoutNetworksNodesShareTheLoopback() throws Exception {
+    void nodesUseLoopbackWithoutNetworkNamespaces() throws Exception {
         try (Cluster cluster = Cluster.of(1).clients(1).onLoopback().start()) {
             assertThat(cluster.hasNetwork()).isFalse();
             cluster.awaitMembers(2);
@@ -138,7 +138,7 @@ final class ClusterIT {
 
     /** Simulates an aborted build, which kills the test JVM. */
     @Test
-    void aTestThatIsKilledLeavesNothingBehind() throws Exception {
+    void releasesAllResourcesWhenTestProcessIsKilled() throws Exception {
         Process test =
                 new ProcessBuilder(
                                 ProcessHandle.current().info().command().orElseThrow(),
@@ -146,17 +146,18 @@ final class ClusterIT {
                                 "-Dregistry.home=" + Launcher.home(),
                                 "-cp",
                                 System.getProperty("java.class.path"),
-                                Killed.class.getName())
+                                KilledTestProcess.class.getName())
                         .redirectError(ProcessBuilder.Redirect.DISCARD)
                         .start();
-        List<String> left;
-        try (var said = test.inputReader(UTF_8)) {
-            left = List.of(String.valueOf(said.readLine()).split(" "));
-            assertThat(left).hasSizeGreaterThanOrEqualTo(3).allMatch(ClusterIT::exists);
+        List<String> resourcePaths;
+        try (var stdout = test.inputReader(UTF_8)) {
+            resourcePaths = List.of(String.valueOf(stdout.readLine()).split(" "));
+            assertThat(resourcePaths).hasSizeGreaterThanOrEqualTo(3).allMatch(ClusterIT::exists);
         } finally {
             test.destroyForcibly().waitFor();
         }
-        await().atMost(10, SECONDS).until(() -> left.stream().noneMatch(ClusterIT::exists));
+        await().atMost(10, SECONDS)
+                .until(() -> resourcePaths.stream().noneMatch(ClusterIT::exists));
     }
 
     private static boolean exists(String path) {
@@ -167,7 +168,7 @@ final class ClusterIT {
      * A test process that starts a node, prints the paths of the resources that it created, and
      * waits to be killed.
      */
-    static final class Killed {
+    static final class KilledTestProcess {
         public static void main(String[] args) throws Exception {
             Cluster cluster = Cluster.of(1).disks(64).prepare();
             Node node = cluster.node("s1");
@@ -187,59 +188,65 @@ final class ClusterIT {
     }
 
     /** Sends 200 datagrams in one direction and returns how many arrive. */
-    private static int arriving(Node from, Node to) throws Exception {
-        return received(from, SEND, to, RECEIVE);
+    private static int countDeliveredDatagrams(Node from, Node to) throws Exception {
+        return runSenderAndReceiver(from, SEND_DATAGRAMS_SCRIPT, to, COUNT_DATAGRAMS_SCRIPT);
     }
 
     /** Returns the one-way latency of a datagram in milliseconds. */
-    private static int lateness(Node from, Node to) throws Exception {
-        return received(from, SEND_THE_TIME, to, TIME_OF_A_DATAGRAM);
+    private static int datagramLatencyMillis(Node from, Node to) throws Exception {
+        return runSenderAndReceiver(from, SEND_TIMESTAMP_SCRIPT, to, DATAGRAM_LATENCY_SCRIPT);
     }
 
-    private static int received(Node from, String send, Node to, String receive) throws Exception {
+    private static int runSenderAndReceiver(
+            Node from, String senderScript, Node to, String receiverScript) throws Exception {
         var command = new ArrayList<>(to.commandPrefix());
-        command.addAll(List.of("python3", "-c", receive));
+        command.addAll(List.of("python3", "-c", receiverScript));
         Process receiver =
                 new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
-        try (var said = receiver.inputReader(UTF_8)) {
-            assertThat(said.readLine()).isEqualTo("bound");
-            in(from, "python3 -c \"%s\"".formatted(send.formatted(to.address())));
+        try (var stdout = receiver.inputReader(UTF_8)) {
+            assertThat(stdout.readLine()).isEqualTo("bound");
+            runInNamespace(
+                    from, "python3 -c \"%s\"".formatted(senderScript.formatted(to.address())));
             receiver.getOutputStream().close();
-            return Integer.parseInt(said.readLine());
+            return Integer.parseInt(stdout.readLine());
         } finally {
             receiver.destroyForcibly();
         }
     }
 
     /** Returns the time to establish a TCP connection in milliseconds. */
-    private static int connecting(Node from, Node to) throws Exception {
+    private static int connectLatencyMillis(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
-            String line =
-                    "python3 -c \"%s\"".formatted(TIME_OF_A_CONNECTION.formatted(to.address()));
-            return Integer.parseInt(in(from, line).out().strip());
+            String shellCommand =
+                    "python3 -c \"%s\"".formatted(CONNECT_LATENCY_SCRIPT.formatted(to.address()));
+            return Integer.parseInt(runInNamespace(from, shellCommand).out().strip());
         }
     }
 
     /** Returns whether a TCP connection can be established. */
-    private static boolean connects(Node from, Node to) throws Exception {
+    private static boolean canConnect(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
-            return in(from, "python3 -c \"%s\"".formatted(CONNECT.formatted(to.address()))).exit()
+            return runInNamespace(
+                                    from,
+                                    "python3 -c \"%s\""
+                                            .formatted(CONNECT_SCRIPT.formatted(to.address())))
+                            .exit()
                     == 0;
         }
     }
 
-    private static Launcher.Result in(Node node, String line) {
+    private static Launcher.Result runInNamespace(Node node, String shellCommand) {
         var command = new ArrayList<>(node.commandPrefix());
-        command.addAll(List.of("sh", "-c", line));
+        command.addAll(List.of("sh", "-c", shellCommand));
         return Launcher.run(command, Map.of(), "");
     }
 
     private static void put(Node node, String value) throws Exception {
-        assertThat(node.client().put("/v1/kv/it", value.getBytes(UTF_8), SOON).text())
+        assertThat(node.client().put("/v1/kv/it", value.getBytes(UTF_8), REQUEST_TIMEOUT).text())
                 .isEqualTo("true");
     }
 
     private static String get(Node node) throws Exception {
-        return node.client().get("/v1/kv/it?raw", SOON).text();
+        return node.client().get("/v1/kv/it?raw", REQUEST_TIMEOUT).text();
     }
 }

@@ -46,7 +46,7 @@ final class ClusterIdentityIT {
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
     /** How long a test verifies that a condition keeps holding. */
-    private static final Duration OBSERVATION = ADOPTION_DELAY.multipliedBy(2);
+    private static final Duration OBSERVATION_PERIOD = ADOPTION_DELAY.multipliedBy(2);
 
     private static final int STATUS_CRITICAL = 2;
     private static final String NO_CLUSTER = "no cluster";
@@ -63,33 +63,34 @@ final class ClusterIdentityIT {
     void rejectsAgentOfAnotherDatacenter() throws Exception {
         try (Cluster cluster = Cluster.of(1).prepare()) {
             Node server = cluster.node("s1");
-            Node stranger =
-                    client(
+            Node foreignAgent =
+                    startClient(
                             cluster,
                             "stranger",
                             cluster.addHost(),
                             Map.of("datacenter", "test"),
                             server);
             server.restart();
-            eventually().until(stranger::isResponding);
+            eventually().until(foreignAgent::isResponding);
 
-            Launcher.Result inbound = stranger.cli("join", server.address());
-            Launcher.Result outbound = server.cli("join", stranger.address());
+            Launcher.Result inbound = foreignAgent.cli("join", server.address());
+            Launcher.Result outbound = server.cli("join", foreignAgent.address());
 
             assertThat(List.of(inbound, outbound)).noneMatch(join -> join.exit() == 0);
-            assertThat(inbound.all() + stranger.agent().log()).containsPattern("datacenter.*dc1");
+            assertThat(inbound.all() + foreignAgent.agent().log())
+                    .containsPattern("datacenter.*dc1");
             assertThat(aliveMembers(server)).containsExactly("s1");
-            assertThat(aliveMembers(stranger)).containsExactly("stranger");
+            assertThat(aliveMembers(foreignAgent)).containsExactly("stranger");
             assertThat(webInstances(server)).isEmpty();
         }
     }
 
     @Test
     void clientKeepsItsClusterUntilItLeaves() throws Exception {
-        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
-            Node stray = server(cluster, "stray", cluster.addHost());
+            Node stray = startServer(cluster, "stray", cluster.addHost());
             join(stray, server);
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
             eventually().untilAsserted(() -> assertReportsTwoClusters(server));
@@ -111,7 +112,7 @@ final class ClusterIdentityIT {
 
     @Test
     void oldServersStopServingWhenTheyMeetTheirSuccessor() throws Exception {
-        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(3).clients(1))) {
             Node client = cluster.node("c1");
             List<Node> oldServers = cluster.servers().subList(1, 3);
             recover(cluster, "recovered");
@@ -131,10 +132,10 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void clientRejectsRequestsWhileOnlyAStrayServerResponds() throws Exception {
-        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
-            Node stray = server(cluster, "stray", cluster.addHost());
+            Node stray = startServer(cluster, "stray", cluster.addHost());
             join(client, stray);
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
 
@@ -162,8 +163,8 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void statusRecoversWhenTheStrayServerIsStopped() throws Exception {
-        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
-            Node stray = server(cluster, "stray", cluster.addHost());
+        try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
+            Node stray = startServer(cluster, "stray", cluster.addHost());
             join(stray, cluster.node("s1"));
             eventually().untilAsserted(() -> assertReportsTwoClusters(cluster.node("c1")));
 
@@ -183,17 +184,17 @@ final class ClusterIdentityIT {
     @ParameterizedTest
     @ValueSource(strings = {"dc1", "test"})
     void hostOnAReusedAddressStaysInItsOwnCluster(String datacenter) throws Exception {
-        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node deadHost = cluster.node("c1");
             Map<String, Object> config = Map.of("datacenter", datacenter);
-            Node testServer = server(cluster, "test", cluster.addHost(), config);
+            Node testServer = startServer(cluster, "test", cluster.addHost(), config);
             deadHost.kill();
             eventually().until(() -> !aliveMembers(server).contains("c1"));
 
             // The new host has the same name, as happens when names are derived from addresses.
             // Only the node ID differs.
-            Node newHost = client(cluster, "c1", deadHost.address(), config, testServer);
+            Node newHost = startClient(cluster, "c1", deadHost.address(), config, testServer);
             awaitCluster(newHost, "test", "production");
             eventually().until(() -> !webInstances(testServer).isEmpty());
 
@@ -227,16 +228,16 @@ final class ClusterIdentityIT {
                     rebuild == Rebuild.OTHER_CONFIGURED_ADDRESS
                             ? new Node[] {oldServer, newServer}
                             : new Node[] {oldServer};
-            Node client = client(cluster, "c1", cluster.addHost(), Map.of(), joinAddresses);
+            Node client = startClient(cluster, "c1", cluster.addHost(), Map.of(), joinAddresses);
             oldServer.restart();
-            name(oldServer, "production");
+            setClusterName(oldServer, "production");
             eventually().until(() -> !webInstances(oldServer).isEmpty());
 
             long lastResponse = System.nanoTime();
             assertThat(clusterOf(client)).isEqualTo("production");
             oldServer.kill();
             newServer.restart();
-            name(newServer, "rebuilt");
+            setClusterName(newServer, "rebuilt");
             if (rebuild == Rebuild.ADDRESS_GIVEN_TO_JOIN) {
                 join(client, newServer);
             }
@@ -254,10 +255,10 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void clientDoesNotAdoptAClusterThatIsNotAtAJoinAddress() throws Exception {
-        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node client = cluster.node("c1");
             cluster.node("s1").kill();
-            Node other = server(cluster, "other", cluster.addHost());
+            Node other = startServer(cluster, "other", cluster.addHost());
             join(other, client);
 
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
@@ -270,11 +271,11 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void snapshotRestoreDoesNotChangeTheClusterId() throws Exception {
-        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
-            Node staging = server(cluster, "staging", cluster.addHost());
+            Node staging = startServer(cluster, "staging", cluster.addHost());
             Node stagingClient =
-                    client(cluster, "staging-client", cluster.addHost(), Map.of(), staging);
+                    startClient(cluster, "staging-client", cluster.addHost(), Map.of(), staging);
             awaitCluster(stagingClient, "staging", "production");
             String snapshot = server.agent().directory().resolve("backup.snap").toString();
             run(server, "snapshot", "save", snapshot);
@@ -283,7 +284,7 @@ final class ClusterIdentityIT {
             staging.kill();
             staging.restart();
 
-            name(stagingClient, "staging");
+            setClusterName(stagingClient, "staging");
             assertThat(stagingClient.agent().log()).doesNotContainPattern("WARN.*adopt");
             join(staging, server);
             eventually().untilAsserted(() -> assertReportsTwoClusters(server, "staging"));
@@ -296,7 +297,7 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void clientThatMissedTwoRecoveriesFollowsTheSuccessorAndDoesNotGoBack() throws Exception {
-        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(3).clients(1))) {
             Node client = cluster.node("c1");
             client.kill();
             recover(cluster, "first recovery");
@@ -321,7 +322,7 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void mistakenRecoveryCanBeReversed() throws Exception {
-        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(3).clients(1))) {
             Node recovered = cluster.node("s1");
             Node client = cluster.node("c1");
             List<Node> oldServers = cluster.servers().subList(1, 3);
@@ -351,7 +352,7 @@ final class ClusterIdentityIT {
     @ValueSource(booleans = {false, true})
     void recoveryDrillOnADiskCopyLeavesProductionUntouched(boolean isolatedAtFirst)
             throws Exception {
-        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+        try (Cluster cluster = startProduction(Cluster.of(3).clients(1))) {
             assumeTrue(cluster.hasNetwork());
             Node original = cluster.node("s1");
             List<String> seeds = cluster.servers().stream().map(Node::address).toList();
@@ -365,7 +366,7 @@ final class ClusterIdentityIT {
             if (isolatedAtFirst) {
                 cluster.isolate(drill);
                 drill.spawn();
-                name(drill, "drill");
+                setClusterName(drill, "drill");
                 cluster.heal();
             } else {
                 drill.spawn();
@@ -376,7 +377,7 @@ final class ClusterIdentityIT {
             cluster.removeGuest(drill);
             original.kill();
             original.restart();
-            name(cluster.node("c1"), "after the drill");
+            setClusterName(cluster.node("c1"), "after the drill");
             eventually().untilAsserted(() -> assertAllUse(cluster.nodes(), "after the drill"));
         }
     }
@@ -385,7 +386,7 @@ final class ClusterIdentityIT {
     @Test
     void recoveredServerWithoutTheGossipKeyCannotStopProduction() throws Exception {
         try (Cluster cluster =
-                production(Cluster.of(3).clients(1).with("encrypt", SharedCluster.KEY))) {
+                startProduction(Cluster.of(3).clients(1).with("encrypt", SharedCluster.KEY))) {
             Node intruder = cluster.node("s1");
             List<Node> production = cluster.nodes().subList(1, 4);
             intruder.kill();
@@ -393,17 +394,17 @@ final class ClusterIdentityIT {
             intruder.agent().reconfigure("encrypt", "A".repeat(43) + "=");
             intruder.writePeersJson();
             intruder.spawn();
-            name(intruder, "intruder");
+            setClusterName(intruder, "intruder");
 
             eventually().untilAsserted(() -> assertAllUse(production, "production"));
             consistently(() -> assertAllUse(production, "production"));
         }
     }
 
-    private static Cluster production(Cluster.Builder plan) {
+    private static Cluster startProduction(Cluster.Builder plan) {
         Cluster cluster = plan.start();
         try {
-            name(cluster.node("s1"), "production");
+            setClusterName(cluster.node("s1"), "production");
             eventually().untilAsserted(() -> assertAllUse(cluster.nodes(), "production"));
             return cluster;
         } catch (RuntimeException | Error e) {
@@ -418,19 +419,19 @@ final class ClusterIdentityIT {
         cluster.kill(cluster.servers());
         survivor.writePeersJson();
         survivor.spawn();
-        name(survivor, newName);
+        setClusterName(survivor, newName);
     }
 
     /** Starts a single-server cluster that is named after its server. */
-    private static Node server(Cluster cluster, String name, String address) {
-        return server(cluster, name, address, Map.of());
+    private static Node startServer(Cluster cluster, String name, String address) {
+        return startServer(cluster, name, address, Map.of());
     }
 
-    private static Node server(
+    private static Node startServer(
             Cluster cluster, String name, String address, Map<String, Object> settings) {
         Node server = prepareServer(cluster, name, address, settings);
         server.restart();
-        name(server, name);
+        setClusterName(server, name);
         return server;
     }
 
@@ -443,7 +444,7 @@ final class ClusterIdentityIT {
     }
 
     /** Starts a client agent with an instance of {@code web}, and does not wait for it. */
-    private static Node client(
+    private static Node startClient(
             Cluster cluster,
             String name,
             String address,
@@ -457,7 +458,7 @@ final class ClusterIdentityIT {
         return client;
     }
 
-    private static void name(Node agent, String clusterName) {
+    private static void setClusterName(Node agent, String clusterName) {
         eventually().until(() -> put(agent, "/v1/kv/cluster", clusterName).isOk());
     }
 
@@ -561,9 +562,9 @@ final class ClusterIdentityIT {
                 .ignoreExceptionsInstanceOf(IOException.class);
     }
 
-    /** Repeats the assertions for {@link #OBSERVATION} and fails at the first violation. */
+    /** Repeats the assertions for {@link #OBSERVATION_PERIOD} and fails at the first violation. */
     private static void consistently(ThrowingRunnable assertions) {
-        await().during(OBSERVATION)
+        await().during(OBSERVATION_PERIOD)
                 .atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .until(() -> {

@@ -30,46 +30,48 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class DatacenterFaultsIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
-    private static final Duration PACE = Duration.ofMillis(100);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration REQUEST_INTERVAL = Duration.ofMillis(100);
 
     /** How long the WAN traffic of idle servers is measured. */
-    private static final Duration REST = Duration.ofSeconds(60);
+    private static final Duration IDLE_MEASUREMENT_PERIOD = Duration.ofSeconds(60);
 
-    private static final String FAR = "/v1/kv/a?dc=dc2";
+    private static final String REMOTE_KEY_PATH = "/v1/kv/a?dc=dc2";
 
     /** The result of one request. The failure is an empty string if the request succeeded. */
-    private record Call(String what, long beganNanos, long millis, String failure) {}
+    private record RequestResult(String method, long startNanos, long millis, String failure) {}
 
     /**
      * Background load that reads and writes one key, with one thread for each method and a pause of
      * 100 ms between requests.
      */
-    private static final class Calls implements AutoCloseable {
-        private final ConcurrentLinkedQueue<Call> done = new ConcurrentLinkedQueue<>();
+    private static final class BackgroundLoad implements AutoCloseable {
+        private final ConcurrentLinkedQueue<RequestResult> results = new ConcurrentLinkedQueue<>();
         private final List<Thread> threads = new ArrayList<>();
 
-        Calls(Node from, String path) {
+        BackgroundLoad(Node from, String path) {
             for (String method : List.of("GET", "PUT")) {
-                threads.add(Thread.startVirtualThread(() -> call(from, method, path)));
+                threads.add(
+                        Thread.startVirtualThread(() -> sendUntilInterrupted(from, method, path)));
             }
         }
 
-        private void call(Node from, String method, String path) {
+        private void sendUntilInterrupted(Node from, String method, String path) {
             while (!Thread.currentThread().isInterrupted()) {
-                long began = System.nanoTime();
+                long startNanos = System.nanoTime();
                 String failure;
                 try {
-                    Response answer = send(from, method, path);
-                    failure = answer.status() == 200 ? "" : answer.text();
-                    Thread.sleep(PACE);
+                    Response response = send(from, method, path);
+                    failure = response.status() == 200 ? "" : response.text();
+                    Thread.sleep(REQUEST_INTERVAL);
                 } catch (IOException e) {
                     failure = e.toString();
                 } catch (InterruptedException e) {
                     return;
                 }
-                long millis = (System.nanoTime() - began) / 1_000_000 - PACE.toMillis();
-                done.add(new Call(method, began, millis, failure));
+                long millis =
+                        (System.nanoTime() - startNanos) / 1_000_000 - REQUEST_INTERVAL.toMillis();
+                results.add(new RequestResult(method, startNanos, millis, failure));
             }
         }
 
@@ -77,19 +79,19 @@ final class DatacenterFaultsIT {
          * Waits until a read and a write that started after this call have succeeded, then removes
          * and returns all recorded results.
          */
-        List<Call> drain() {
+        List<RequestResult> drain() {
             long now = System.nanoTime();
             for (String method : List.of("GET", "PUT")) {
-                await().atMost(PATIENCE)
+                await().atMost(TIMEOUT)
                         .until(() ->
-                                done.stream()
+                                results.stream()
                                         .anyMatch(call ->
-                                                call.what().equals(method)
-                                                        && call.beganNanos() - now > 0
+                                                call.method().equals(method)
+                                                        && call.startNanos() - now > 0
                                                         && call.failure().isEmpty()));
             }
-            var all = List.copyOf(done);
-            done.clear();
+            var all = List.copyOf(results);
+            results.clear();
             return all;
         }
 
@@ -106,27 +108,29 @@ final class DatacenterFaultsIT {
 
     private static Response send(Node from, String method, String path, String body)
             throws IOException, InterruptedException {
-        return from.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
+        return from.client().send(method, path, body.getBytes(UTF_8), TIMEOUT);
     }
 
-    private static void assertGood(String fault, List<Call> calls, long mostMillis) {
-        long longest = calls.stream().mapToLong(Call::millis).max().orElse(0);
-        System.out.printf("%s: %d requests, max latency %d ms%n", fault, calls.size(), longest);
-        assertThat(calls).as(fault).allMatch(call -> call.failure().isEmpty());
-        assertThat(longest).as(fault).isLessThan(mostMillis);
+    private static void assertAllSucceeded(
+            String fault, List<RequestResult> results, long maxMillis) {
+        long maxLatencyMillis = results.stream().mapToLong(RequestResult::millis).max().orElse(0);
+        System.out.printf(
+                "%s: %d requests, max latency %d ms%n", fault, results.size(), maxLatencyMillis);
+        assertThat(results).as(fault).allMatch(call -> call.failure().isEmpty());
+        assertThat(maxLatencyMillis).as(fault).isLessThan(maxMillis);
     }
 
-    private static Node leader(List<Node> site) {
-        return await().atMost(PATIENCE)
+    private static Node awaitLeader(List<Node> servers) {
+        return await().atMost(TIMEOUT)
                 .ignoreExceptions()
                 .until(
                         () -> {
                             String leader =
-                                    site.getFirst()
+                                    servers.getFirst()
                                             .client()
-                                            .get("/v1/status/leader", PATIENCE)
+                                            .get("/v1/status/leader", TIMEOUT)
                                             .text();
-                            return site.stream()
+                            return servers.stream()
                                     .filter(node -> leader.contains('"' + node.address() + ':'))
                                     .findFirst()
                                     .orElse(null);
@@ -136,68 +140,75 @@ final class DatacenterFaultsIT {
 
     @Tag("soak")
     @Test
-    void theOtherDatacenterIsHurt() throws Exception {
+    void clientHandlesFaultsInRemoteDatacenter() throws Exception {
         try (Cluster cluster = Cluster.of(6).clients(1).prepare()) {
             assumeTrue(cluster.hasNetwork(), "network namespaces are not available");
             List<Node> servers = cluster.servers();
-            List<Node> here = servers.subList(0, 3);
-            List<Node> there = servers.subList(3, 6);
+            List<Node> localServers = servers.subList(0, 3);
+            List<Node> remoteServers = servers.subList(3, 6);
             List<String> all = servers.stream().map(Node::address).toList();
             Node client = cluster.node("c1");
             client.agent().reconfigure("retry_join", all.subList(0, 3));
             for (Node server : servers) {
-                boolean isFar = there.contains(server);
-                server.agent().reconfigure("datacenter", isFar ? "dc2" : "dc1");
+                boolean isRemote = remoteServers.contains(server);
+                server.agent().reconfigure("datacenter", isRemote ? "dc2" : "dc1");
                 server.agent().reconfigure("bootstrap_expect", 3);
                 server.agent()
-                        .reconfigure("retry_join", isFar ? all.subList(3, 6) : all.subList(0, 3));
+                        .reconfigure(
+                                "retry_join", isRemote ? all.subList(3, 6) : all.subList(0, 3));
                 server.agent().reconfigure("retry_join_wan", all);
             }
             cluster.restart(
-                    cluster.nodes().stream().filter(node -> !there.contains(node)).toList());
-            cluster.restart(there);
-            within("dc2 becomes reachable", 20_000, () -> send(client, "PUT", FAR).status() == 200);
-            instancesMove(client);
-            try (var calls = new Calls(client, FAR);
-                    var own = new Calls(client, "/v1/kv/own")) {
-                calls.drain();
+                    cluster.nodes().stream()
+                            .filter(node -> !remoteServers.contains(node))
+                            .toList());
+            cluster.restart(remoteServers);
+            assertWithin(
+                    "dc2 becomes reachable",
+                    20_000,
+                    () -> send(client, "PUT", REMOTE_KEY_PATH).status() == 200);
+            assertLookupFailsOverAndBack(client);
+            try (var remoteLoad = new BackgroundLoad(client, REMOTE_KEY_PATH);
+                    var localLoad = new BackgroundLoad(client, "/v1/kv/own")) {
+                remoteLoad.drain();
                 Node follower =
-                        there.stream()
-                                .filter(node -> node != leader(there))
+                        remoteServers.stream()
+                                .filter(node -> node != awaitLeader(remoteServers))
                                 .findFirst()
                                 .orElseThrow();
                 follower.kill();
-                assertGood("remote follower killed", calls.drain(), 5_000);
+                assertAllSucceeded("remote follower killed", remoteLoad.drain(), 5_000);
                 follower.restart();
-                calls.drain();
+                remoteLoad.drain();
 
-                Node leader = leader(there);
+                Node leader = awaitLeader(remoteServers);
                 leader.kill();
-                assertGood("remote leader killed", calls.drain(), 7_000);
+                assertAllSucceeded("remote leader killed", remoteLoad.drain(), 7_000);
                 leader.restart();
-                calls.drain();
+                remoteLoad.drain();
 
-                Node frozen = leader(there);
+                Node frozen = awaitLeader(remoteServers);
                 frozen.pause();
-                assertGood("remote leader frozen", calls.drain(), 7_000);
+                assertAllSucceeded("remote leader frozen", remoteLoad.drain(), 7_000);
                 frozen.resume();
-                calls.drain();
+                remoteLoad.drain();
 
-                cluster.isolate(there);
-                awaitLost(here.getFirst());
+                cluster.isolate(remoteServers);
+                awaitFailedWanMember(localServers.getFirst());
                 cluster.heal();
-                assertGood("brief WAN partition", calls.drain(), 12_000);
-                assertGood("local datacenter during the remote faults", own.drain(), 5_000);
+                assertAllSucceeded("brief WAN partition", remoteLoad.drain(), 12_000);
+                assertAllSucceeded(
+                        "local datacenter during the remote faults", localLoad.drain(), 5_000);
             }
             // Measure idle traffic first. Stale reads of a remote datacenter are cached and
             // refreshed in the background for a while, which would add traffic.
-            nothingIsAsked(here.getFirst(), there);
-            theLineIsLong(cluster, client, there);
-            theLineIsCut(cluster, client, here.getFirst(), there);
+            assertIdleTrafficIsLow(localServers.getFirst(), remoteServers);
+            assertReadTakesOneRoundTrip(cluster, client, remoteServers);
+            assertPartitionIsReported(cluster, client, localServers.getFirst(), remoteServers);
         }
     }
 
-    private static void instancesMove(Node client) throws Exception {
+    private static void assertLookupFailsOverAndBack(Node client) throws Exception {
         String instance =
                 """
                 {"Datacenter":"%s","Node":"w","Address":"10.0.0.1","Service":{"Service":"web"}}\
@@ -205,12 +216,12 @@ final class DatacenterFaultsIT {
         String any = "/v1/catalog/service/web?dc=any";
         send(client, "PUT", "/v1/catalog/register", instance.formatted("dc2"));
         for (int i = 0; i < 2; i++) {
-            within(
+            assertWithin(
                     "lookup fails over to dc2",
                     5_000,
                     () -> send(client, "GET", any).text().contains("dc2"));
             send(client, "PUT", "/v1/catalog/register", instance.formatted("dc1"));
-            within(
+            assertWithin(
                     "lookup fails back to dc1",
                     5_000,
                     () -> send(client, "GET", any).text().contains("dc1"));
@@ -218,8 +229,8 @@ final class DatacenterFaultsIT {
         }
     }
 
-    private static void awaitLost(Node server) {
-        within(
+    private static void awaitFailedWanMember(Node server) {
+        assertWithin(
                 "WAN member list shows a failed server",
                 10_000,
                 () ->
@@ -232,46 +243,52 @@ final class DatacenterFaultsIT {
      * Waits for a condition, prints how long that took, and asserts that it took less than {@code
      * maxMillis}.
      */
-    private static void within(String what, long mostMillis, Callable<Boolean> isSo) {
-        long began = System.nanoTime();
-        await().atMost(PATIENCE).ignoreExceptions().until(isSo);
-        long millis = (System.nanoTime() - began) / 1_000_000;
-        System.out.printf("%s: after %d ms%n", what, millis);
-        assertThat(millis).as(what).isLessThan(mostMillis);
+    private static void assertWithin(
+            String description, long maxMillis, Callable<Boolean> condition) {
+        long startNanos = System.nanoTime();
+        await().atMost(TIMEOUT).ignoreExceptions().until(condition);
+        long millis = (System.nanoTime() - startNanos) / 1_000_000;
+        System.out.printf("%s: after %d ms%n", description, millis);
+        assertThat(millis).as(description).isLessThan(maxMillis);
     }
 
-    private static void theLineIsCut(Cluster cluster, Node client, Node server, List<Node> there)
-            throws Exception {
-        String stale = FAR + "&raw&stale";
+    private static void assertPartitionIsReported(
+            Cluster cluster, Node client, Node server, List<Node> remoteServers) throws Exception {
+        String stale = REMOTE_KEY_PATH + "&raw&stale";
         Response known = send(client, "GET", stale);
         assertThat(known.text()).isEqualTo("x");
-        String next = FAR + "&wait=5m&index=" + known.header("X-Consul-Index").orElseThrow();
+        String next =
+                REMOTE_KEY_PATH + "&wait=5m&index=" + known.header("X-Consul-Index").orElseThrow();
         var blocked = new FutureTask<>(() -> send(client, "GET", next).status());
         Thread.startVirtualThread(blocked);
 
-        cluster.isolate(there);
-        within(
+        cluster.isolate(remoteServers);
+        assertWithin(
                 "first request after the partition fails",
                 12_000,
-                () -> send(client, "GET", FAR).status() == 500);
-        within(
+                () -> send(client, "GET", REMOTE_KEY_PATH).status() == 500);
+        assertWithin(
                 "next request fails fast",
                 2_000,
-                () -> send(client, "GET", FAR).text().contains("Remote DC has no server"));
-        within("pending blocking query fails", 12_000, () -> blocked.get() == 500);
-        within("cached response reports no known leader", 5_000, () -> !isCurrent(client, stale));
+                () ->
+                        send(client, "GET", REMOTE_KEY_PATH)
+                                .text()
+                                .contains("Remote DC has no server"));
+        assertWithin("pending blocking query fails", 12_000, () -> blocked.get() == 500);
+        assertWithin(
+                "cached response reports no known leader", 5_000, () -> !isCurrent(client, stale));
         Response last = send(client, "GET", stale);
         assertThat(last.text()).isEqualTo("x");
         assertThat(last.header("X-Consul-Lastcontact").orElseThrow()).isNotEqualTo("0");
         assertThat(send(client, "PUT", "/v1/kv/own").text()).isEqualTo("true");
-        awaitLost(server);
+        awaitFailedWanMember(server);
 
         cluster.heal();
-        within(
+        assertWithin(
                 "requests succeed after the partition heals",
                 10_000,
-                () -> send(client, "GET", FAR).status() == 200);
-        within("cached response is refreshed", 10_000, () -> isCurrent(client, stale));
+                () -> send(client, "GET", REMOTE_KEY_PATH).status() == 200);
+        assertWithin("cached response is refreshed", 10_000, () -> isCurrent(client, stale));
     }
 
     private static boolean isCurrent(Node client, String path) throws Exception {
@@ -282,14 +299,14 @@ final class DatacenterFaultsIT {
     }
 
     /** Verifies that a read takes a single round trip over a WAN link with 60 ms of latency. */
-    private static void theLineIsLong(Cluster cluster, Node client, List<Node> there)
-            throws Exception {
-        there.forEach(node -> cluster.delay(node, Duration.ofMillis(30)));
+    private static void assertReadTakesOneRoundTrip(
+            Cluster cluster, Node client, List<Node> remoteServers) throws Exception {
+        remoteServers.forEach(node -> cluster.delay(node, Duration.ofMillis(30)));
         var millis = new ArrayList<Long>();
         for (int i = 0; i < 31; i++) {
-            long began = System.nanoTime();
-            assertThat(send(client, "GET", FAR).status()).isEqualTo(200);
-            millis.add((System.nanoTime() - began) / 1_000_000);
+            long startNanos = System.nanoTime();
+            assertThat(send(client, "GET", REMOTE_KEY_PATH).status()).isEqualTo(200);
+            millis.add((System.nanoTime() - startNanos) / 1_000_000);
         }
         cluster.heal();
         millis.sort(null);
@@ -302,9 +319,11 @@ final class DatacenterFaultsIT {
      * Measures the traffic between one idle server and the remote datacenter, and asserts a limit
      * for three times that rate.
      */
-    private static void nothingIsAsked(Node server, List<Node> there) throws Exception {
-        String addresses = there.stream().map(Node::address).collect(Collectors.joining(", "));
-        String count =
+    private static void assertIdleTrafficIsLow(Node server, List<Node> remoteServers)
+            throws Exception {
+        String addresses =
+                remoteServers.stream().map(Node::address).collect(Collectors.joining(", "));
+        String counterRules =
                 """
                 add table ip line
                 add chain ip line in { type filter hook input priority 1; }
@@ -312,22 +331,22 @@ final class DatacenterFaultsIT {
                 add rule ip line in ip saddr { ADDRESSES } counter
                 add rule ip line out ip daddr { ADDRESSES } counter
                 """;
-        nft(server, count.replace("ADDRESSES", addresses));
-        Thread.sleep(REST);
+        nft(server, counterRules.replace("ADDRESSES", addresses));
+        Thread.sleep(IDLE_MEASUREMENT_PERIOD);
         long bytes =
                 Pattern.compile("bytes (\\d+)")
                         .matcher(nft(server, "list table ip line"))
                         .results()
                         .mapToLong(match -> Long.parseLong(match.group(1)))
                         .sum();
-        long rate = 3 * bytes / REST.toSeconds();
+        long rate = 3 * bytes / IDLE_MEASUREMENT_PERIOD.toSeconds();
         System.out.printf(
                 "idle WAN traffic between two datacenters of three servers: %d bytes/s%n", rate);
         assertThat(rate).isLessThan(600);
     }
 
-    private static String nft(Node at, String commands) throws IOException {
-        var command = new ArrayList<>(at.commandPrefix());
+    private static String nft(Node node, String commands) throws IOException {
+        var command = new ArrayList<>(node.commandPrefix());
         command.addAll(List.of("nft", "-f", "-"));
         Launcher.Result result =
                 Launcher.run(command, Map.of("PATH", "/usr/sbin:/usr/bin"), commands);

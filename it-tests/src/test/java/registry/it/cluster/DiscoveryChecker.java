@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Compares discovery responses with the instances that are really alive. It performs no I/O; {@link
- * Discovery} supplies the responses. An instance is identified by its IP address.
+ * DiscoveryWorkload} supplies the responses. An instance is identified by its IP address.
  *
  * <ol>
  *   <li><b>Convergence.</b> After the deadline that follows {@link #expect}, every response of an

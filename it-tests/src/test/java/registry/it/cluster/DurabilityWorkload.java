@@ -27,22 +27,22 @@ import registry.common.client.RegistryClient;
  * checked for up to 60 seconds, because agents sync them to the catalog through anti-entropy.
  */
 final class DurabilityWorkload extends Workload {
-    private static final Duration PATIENCE = Duration.ofSeconds(4);
-    private static final Duration PAUSE = Duration.ofMillis(50);
-    private static final Duration BROUGHT_BACK = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
+    private static final Duration ERROR_BACKOFF = Duration.ofMillis(50);
+    private static final Duration ANTI_ENTROPY_TIMEOUT = Duration.ofSeconds(60);
     private static final int SERVICES_PER_AGENT = 100;
-    private static final int SHOWN = 10;
+    private static final int MAX_REPORTED = 10;
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    private final URI judge;
-    private final Duration pace;
-    private final AtomicLong numbers = new AtomicLong();
+    private final URI verificationAgent;
+    private final Duration requestInterval;
+    private final AtomicLong sequence = new AtomicLong();
     private final Set<String> keys = ConcurrentHashMap.newKeySet();
 
     /** The agent of each registered service, by service ID. */
     private final Map<String, URI> services = new ConcurrentHashMap<>();
 
-    private final Set<String> removed = ConcurrentHashMap.newKeySet();
+    private final Set<String> deregisteredIds = ConcurrentHashMap.newKeySet();
 
     private enum Result {
         ACKNOWLEDGED,
@@ -54,19 +54,19 @@ final class DurabilityWorkload extends Workload {
      *
      * @param requestInterval the pause between two writes to the same agent
      */
-    DurabilityWorkload(List<URI> agents, Duration pace) {
-        super(PATIENCE.multipliedBy(3));
-        judge = agents.getFirst();
-        this.pace = pace;
+    DurabilityWorkload(List<URI> agents, Duration requestInterval) {
+        super(REQUEST_TIMEOUT.multipliedBy(3));
+        verificationAgent = agents.getFirst();
+        this.requestInterval = requestInterval;
         for (URI agent : agents) {
-            Deque<String> own = new ArrayDeque<>();
-            caller(agent, client -> write(client, own));
+            Deque<String> registeredIds = new ArrayDeque<>();
+            addWorker(agent, client -> write(client, registeredIds));
         }
     }
 
     /** Returns the number of writes that have been acknowledged so far. */
     long count() {
-        return keys.size() + services.size() + 2L * removed.size();
+        return keys.size() + services.size() + 2L * deregisteredIds.size();
     }
 
     /** Stops expecting the local services of an agent whose data directory was deleted. */
@@ -74,63 +74,64 @@ final class DurabilityWorkload extends Workload {
         services.values().removeIf(agent::equals);
     }
 
-    private void write(RegistryClient client, Deque<String> own) throws InterruptedException {
-        long number = numbers.incrementAndGet();
+    private void write(RegistryClient client, Deque<String> registeredIds)
+            throws InterruptedException {
+        long number = sequence.incrementAndGet();
         if (number % 4 != 0) {
             String key = "acknowledged/" + number;
             if (put(client, "/v1/kv/" + key, "x") == Result.ACKNOWLEDGED) {
                 keys.add(key);
             }
-        } else if (own.size() < SERVICES_PER_AGENT) {
+        } else if (registeredIds.size() < SERVICES_PER_AGENT) {
             String id = "acknowledged-" + number;
             String service = "{\"Name\":\"acknowledged\",\"ID\":\"" + id + "\"}";
             if (put(client, "/v1/agent/service/register", service) == Result.ACKNOWLEDGED) {
                 services.put(id, client.agent());
-                own.add(id);
+                registeredIds.add(id);
             }
         } else {
-            String id = own.remove();
+            String id = registeredIds.remove();
             services.remove(id);
             if (put(client, "/v1/agent/service/deregister/" + id, "") == Result.ACKNOWLEDGED) {
-                removed.add(id);
+                deregisteredIds.add(id);
             }
         }
-        LockSupport.parkNanos(pace.toNanos());
+        LockSupport.parkNanos(requestInterval.toNanos());
     }
 
     private static Result put(RegistryClient client, String path, String body)
             throws InterruptedException {
         try {
-            if (client.put(path, body.getBytes(UTF_8), PATIENCE).status() == 200) {
+            if (client.put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT).status() == 200) {
                 return Result.ACKNOWLEDGED;
             }
-        } catch (IOException unanswered) {
+        } catch (IOException e) {
             // The write was not acknowledged, but it may have been applied.
         }
-        LockSupport.parkNanos(PAUSE.toNanos());
+        LockSupport.parkNanos(ERROR_BACKOFF.toNanos());
         return Result.UNKNOWN;
     }
 
     @Override
     List<String> violations() throws Exception {
-        try (var client = new RegistryClient(judge, token())) {
-            var wrong = new ArrayList<>(missingKeys(client));
+        try (var client = new RegistryClient(verificationAgent, token())) {
+            var violations = new ArrayList<>(missingKeys(client));
             try {
                 org.awaitility.Awaitility.await()
-                        .atMost(BROUGHT_BACK)
+                        .atMost(ANTI_ENTROPY_TIMEOUT)
                         .pollDelay(0, TimeUnit.MILLISECONDS)
                         .pollInterval(250, TimeUnit.MILLISECONDS)
-                        .until(() -> wrongServices(client).isEmpty());
-            } catch (ConditionTimeoutException late) {
-                wrong.addAll(wrongServices(client));
+                        .until(() -> serviceViolations(client).isEmpty());
+            } catch (ConditionTimeoutException timeout) {
+                violations.addAll(serviceViolations(client));
             }
-            return wrong.subList(0, Math.min(SHOWN, wrong.size()));
+            return violations.subList(0, Math.min(MAX_REPORTED, violations.size()));
         }
     }
 
     private List<String> missingKeys(RegistryClient client) throws Exception {
         var present = new HashSet<String>();
-        for (JsonNode key : ask(client, "/v1/kv/acknowledged?keys&consistent")) {
+        for (JsonNode key : getJson(client, "/v1/kv/acknowledged?keys&consistent")) {
             present.add(key.asText());
         }
         return keys.stream()
@@ -139,29 +140,30 @@ final class DurabilityWorkload extends Workload {
                 .toList();
     }
 
-    private List<String> wrongServices(RegistryClient client) throws Exception {
+    private List<String> serviceViolations(RegistryClient client) throws Exception {
         var present = new HashSet<String>();
-        for (JsonNode instance : ask(client, "/v1/catalog/service/acknowledged?consistent")) {
+        for (JsonNode instance : getJson(client, "/v1/catalog/service/acknowledged?consistent")) {
             present.add(instance.get("ServiceID").asText());
         }
-        var wrong = new ArrayList<String>();
+        var violations = new ArrayList<String>();
         services.keySet().stream()
                 .filter(id -> !present.contains(id))
-                .forEach(id -> wrong.add(id + " was acknowledged but is missing"));
-        removed.stream()
+                .forEach(id -> violations.add(id + " was acknowledged but is missing"));
+        deregisteredIds.stream()
                 .filter(present::contains)
-                .forEach(id -> wrong.add(id + " was deregistered but is still in the catalog"));
-        return wrong;
+                .forEach(
+                        id -> violations.add(id + " was deregistered but is still in the catalog"));
+        return violations;
     }
 
-    private static JsonNode ask(RegistryClient client, String path) throws Exception {
-        var answer = client.get(path, PATIENCE);
-        if (answer.status() == 404) {
+    private static JsonNode getJson(RegistryClient client, String path) throws Exception {
+        var response = client.get(path, REQUEST_TIMEOUT);
+        if (response.status() == 404) {
             return JSON.createArrayNode();
         }
-        if (answer.status() != 200) {
-            throw new IOException(path + ": " + answer.status() + " " + answer.text());
+        if (response.status() != 200) {
+            throw new IOException(path + ": " + response.status() + " " + response.text());
         }
-        return JSON.readTree(answer.body());
+        return JSON.readTree(response.body());
     }
 }

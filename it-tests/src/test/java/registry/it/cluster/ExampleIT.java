@@ -14,21 +14,21 @@ import registry.it.NodeLogs;
 
 @ExtendWith(NodeLogs.class)
 final class ExampleIT {
-    private static final Duration SOON = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     @Test
-    void clientsGoOnWhenTheLeaderDies() throws Exception {
+    void clientsKeepWorkingWhenLeaderIsKilled() throws Exception {
         try (Cluster cluster = Cluster.of(3).clients(2).start()) {
             RegistryClient client = cluster.node("c1").client();
             byte[] service = "{\"Name\":\"web\",\"Port\":80}".getBytes(UTF_8);
-            assertThat(client.put("/v1/agent/service/register", service, SOON).isOk()).isTrue();
+            assertThat(client.put("/v1/agent/service/register", service, TIMEOUT).isOk()).isTrue();
 
             cluster.awaitLeader().kill();
 
             RegistryClient other = cluster.node("c2").client();
             await().atMost(30, SECONDS)
                     .untilAsserted(() ->
-                            assertThat(other.get("/v1/health/service/web", SOON).text())
+                            assertThat(other.get("/v1/health/service/web", TIMEOUT).text())
                                     .contains("\"Node\":\"c1\""));
         }
     }

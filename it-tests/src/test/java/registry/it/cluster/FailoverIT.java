@@ -26,23 +26,23 @@ import registry.it.Node;
  * keep waking up.
  */
 final class FailoverIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
-    private static final Duration PACE = Duration.ofMillis(10);
+    private static final Duration REQUEST_INTERVAL = Duration.ofMillis(10);
 
     /**
      * The minimum duration of a fault, which is longer than it takes to detect an unresponsive
      * leader.
      */
-    private static final Duration FAULT = Duration.ofSeconds(4);
+    private static final Duration MIN_FAULT_DURATION = Duration.ofSeconds(4);
 
     /** A thread that sends requests in a loop and records their errors and maximum latency. */
-    private abstract static class Caller implements AutoCloseable {
-        final List<String> troubles = new CopyOnWriteArrayList<>();
-        final AtomicInteger answered = new AtomicInteger();
-        final AtomicLong longest = new AtomicLong();
+    private abstract static class Worker implements AutoCloseable {
+        final List<String> errors = new CopyOnWriteArrayList<>();
+        final AtomicInteger successCount = new AtomicInteger();
+        final AtomicLong maxLatencyNanos = new AtomicLong();
         private final Thread thread = Thread.ofVirtual().unstarted(this::loop);
-        private volatile boolean ended;
+        private volatile boolean stopped;
 
         void start() {
             thread.start();
@@ -51,32 +51,32 @@ final class FailoverIT {
         abstract Response call() throws IOException, InterruptedException;
 
         private void loop() {
-            while (!ended) {
-                long began = System.nanoTime();
+            while (!stopped) {
+                long startNanos = System.nanoTime();
                 try {
-                    Response answer = call();
-                    if (answer.isOk()) {
-                        answered.incrementAndGet();
+                    Response response = call();
+                    if (response.isOk()) {
+                        successCount.incrementAndGet();
                     } else {
-                        troubles.add(answer.status() + " " + answer.text());
+                        errors.add(response.status() + " " + response.text());
                     }
                 } catch (IOException e) {
-                    troubles.add(e.toString());
+                    errors.add(e.toString());
                 } catch (InterruptedException e) {
                     return;
                 }
-                longest.accumulateAndGet(System.nanoTime() - began, Math::max);
-                LockSupport.parkNanos(PACE.toNanos());
+                maxLatencyNanos.accumulateAndGet(System.nanoTime() - startNanos, Math::max);
+                LockSupport.parkNanos(REQUEST_INTERVAL.toNanos());
             }
         }
 
-        Duration takeLongest() {
-            return Duration.ofNanos(longest.getAndSet(0));
+        Duration getAndResetMaxLatency() {
+            return Duration.ofNanos(maxLatencyNanos.getAndSet(0));
         }
 
         @Override
         public void close() throws InterruptedException {
-            ended = true;
+            stopped = true;
             thread.join();
         }
     }
@@ -85,7 +85,7 @@ final class FailoverIT {
      * A worker that increments a counter with check-and-set. It is the only writer of its key, so
      * every check-and-set must succeed.
      */
-    private static final class Counter extends Caller {
+    private static final class Counter extends Worker {
         private final Node node;
         private final String path;
         private long index;
@@ -99,19 +99,20 @@ final class FailoverIT {
         @Override
         Response call() throws IOException, InterruptedException {
             byte[] next = Long.toString(value + 1).getBytes(UTF_8);
-            Response set = node.client().put(path + "?cas=" + index, next, PATIENCE);
-            if (!set.isOk()) {
-                return set;
+            Response writeResponse =
+                    node.client().put(path + "?cas=" + index, next, REQUEST_TIMEOUT);
+            if (!writeResponse.isOk()) {
+                return writeResponse;
             }
-            if (!set.text().equals("true")) {
-                troubles.add("check-and-set on an uncontended key returned " + set.text());
+            if (!writeResponse.text().equals("true")) {
+                errors.add("check-and-set on an uncontended key returned " + writeResponse.text());
             }
             value++;
-            Response now = node.client().get(path, PATIENCE);
-            if (now.isOk()) {
-                index = now.index().orElseThrow();
+            Response readResponse = node.client().get(path, REQUEST_TIMEOUT);
+            if (readResponse.isOk()) {
+                index = readResponse.index().orElseThrow();
             }
-            return now;
+            return readResponse;
         }
     }
 
@@ -119,50 +120,50 @@ final class FailoverIT {
      * A worker that watches a key with blocking queries and verifies that the index never
      * decreases.
      */
-    private static final class Follower extends Caller {
+    private static final class Watcher extends Worker {
         private final Node node;
         private final String path;
         private long index;
 
-        Follower(Node node, String key) {
+        Watcher(Node node, String key) {
             this.node = node;
             this.path = "/v1/kv/failover/" + key + "?wait=15s&index=";
         }
 
         @Override
         Response call() throws IOException, InterruptedException {
-            Response moved = node.client().get(path + index, PATIENCE);
-            if (moved.isOk()) {
-                long now = moved.index().orElseThrow();
-                if (now < index) {
-                    troubles.add("index decreased from " + index + " to " + now);
+            Response response = node.client().get(path + index, REQUEST_TIMEOUT);
+            if (response.isOk()) {
+                long newIndex = response.index().orElseThrow();
+                if (newIndex < index) {
+                    errors.add("index decreased from " + index + " to " + newIndex);
                 }
-                index = now;
+                index = newIndex;
             }
-            return moved;
+            return response;
         }
     }
 
-    private interface Fault {
-        void on(Cluster cluster, Node leader);
+    private interface FaultAction {
+        void apply(Cluster cluster, Node leader);
     }
 
-    private record Scene(String name, Fault begin, Fault end) {}
+    private record Scenario(String name, FaultAction inject, FaultAction remove) {}
 
-    private static final List<Scene> SCENES =
+    private static final List<Scenario> SCENARIOS =
             List.of(
-                    new Scene(
+                    new Scenario(
                             "kill -9 of the leader",
                             (cluster, leader) -> leader.kill(),
                             (cluster, leader) -> {
                                 assertFailoverIsReported(cluster.node("c1"), leader);
                                 leader.restart();
                             }),
-                    new Scene(
+                    new Scenario(
                             "frozen leader",
                             (cluster, leader) -> leader.pause(),
                             (cluster, leader) -> leader.resume()),
-                    new Scene(
+                    new Scenario(
                             "leader partitioned from one client",
                             (cluster, leader) -> {
                                 cluster.cut(leader, cluster.node("c1"));
@@ -171,50 +172,50 @@ final class FailoverIT {
                             (cluster, leader) -> cluster.heal()));
 
     @Test
-    void noCallFailsAndEachWriteIsAppliedOnce() throws Exception {
-        Cluster cluster = SharedCluster.whole();
+    void requestsSucceedAndWritesApplyOnceDuringFailover() throws Exception {
+        Cluster cluster = SharedCluster.healthy();
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node c1 = cluster.node("c1");
         Node c2 = cluster.node("c2");
-        assertThat(c1.client().put("/v1/kv/failover/c2", new byte[] {'0'}, PATIENCE).isOk())
+        assertThat(c1.client().put("/v1/kv/failover/c2", new byte[] {'0'}, REQUEST_TIMEOUT).isOk())
                 .isTrue();
         var counters = List.of(new Counter(c1, "c1"), new Counter(c2, "c2"));
         counters.get(1).index =
-                c1.client().get("/v1/kv/failover/c2", PATIENCE).index().orElseThrow();
+                c1.client().get("/v1/kv/failover/c2", REQUEST_TIMEOUT).index().orElseThrow();
         // Each watcher observes the counter that is incremented through the other agent.
-        var followers = List.of(new Follower(c1, "c2"), new Follower(c2, "c1"));
-        counters.forEach(Caller::start);
-        await().until(() -> counters.getFirst().answered.get() > 1);
-        followers.forEach(Caller::start);
+        var watchers = List.of(new Watcher(c1, "c2"), new Watcher(c2, "c1"));
+        counters.forEach(Worker::start);
+        await().until(() -> counters.getFirst().successCount.get() > 1);
+        watchers.forEach(Worker::start);
         // Watchers come first so that they are closed first. Only a running counter wakes their
         // blocking queries.
-        var callers = new ArrayList<Caller>(followers);
-        callers.addAll(counters);
-        for (Scene scene : SCENES) {
-            awaitProgress(callers, Duration.ZERO);
+        var workers = new ArrayList<Worker>(watchers);
+        workers.addAll(counters);
+        for (Scenario scenario : SCENARIOS) {
+            awaitProgress(workers, Duration.ZERO);
             Node leader = cluster.awaitLeader();
-            callers.forEach(Caller::takeLongest);
-            scene.begin().on(cluster, leader);
-            awaitProgress(callers, FAULT);
-            scene.end().on(cluster, leader);
-            Duration write = longest(counters);
-            Duration wake = longest(followers);
+            workers.forEach(Worker::getAndResetMaxLatency);
+            scenario.inject().apply(cluster, leader);
+            awaitProgress(workers, MIN_FAULT_DURATION);
+            scenario.remove().apply(cluster, leader);
+            Duration writeLatency = maxLatency(counters);
+            Duration wakeupLatency = maxLatency(watchers);
             System.out.printf(
                     "%s: max write and read latency %d ms, max blocking query latency %d ms%n",
-                    scene.name(), write.toMillis(), wake.toMillis());
-            for (Caller caller : callers) {
-                assertThat(caller.troubles)
-                        .as("%s\n%s", scene.name(), cluster.logTails())
+                    scenario.name(), writeLatency.toMillis(), wakeupLatency.toMillis());
+            for (Worker worker : workers) {
+                assertThat(worker.errors)
+                        .as("%s\n%s", scenario.name(), cluster.logTails())
                         .isEmpty();
             }
             cluster.awaitMembers(5);
         }
-        for (Caller caller : callers) {
-            caller.close();
-            assertThat(caller.troubles).isEmpty();
+        for (Worker worker : workers) {
+            worker.close();
+            assertThat(worker.errors).isEmpty();
         }
         for (Counter counter : counters) {
-            assertThat(c2.client().get(counter.path + "?raw&consistent", PATIENCE).text())
+            assertThat(c2.client().get(counter.path + "?raw&consistent", REQUEST_TIMEOUT).text())
                     .isEqualTo(Long.toString(counter.value));
         }
         System.out.printf(
@@ -227,15 +228,15 @@ final class FailoverIT {
      * Waits for at least {@code minDelay}, and until each worker has completed 20 more requests or
      * recorded an error.
      */
-    private static void awaitProgress(List<Caller> callers, Duration atLeast) {
-        var before = callers.stream().map(caller -> caller.answered.get()).toList();
+    private static void awaitProgress(List<Worker> workers, Duration minDelay) {
+        var before = workers.stream().map(worker -> worker.successCount.get()).toList();
         await().atMost(Duration.ofSeconds(60))
-                .pollDelay(atLeast)
+                .pollDelay(minDelay)
                 .pollInterval(Duration.ofMillis(20))
                 .until(() -> {
-                    for (int i = 0; i < callers.size(); i++) {
-                        if (callers.get(i).answered.get() < before.get(i) + 20
-                                && callers.get(i).troubles.isEmpty()) {
+                    for (int i = 0; i < workers.size(); i++) {
+                        if (workers.get(i).successCount.get() < before.get(i) + 20
+                                && workers.get(i).errors.isEmpty()) {
                             return false;
                         }
                     }
@@ -243,8 +244,11 @@ final class FailoverIT {
                 });
     }
 
-    private static Duration longest(List<? extends Caller> callers) {
-        return callers.stream().map(Caller::takeLongest).max(Duration::compareTo).orElseThrow();
+    private static Duration maxLatency(List<? extends Worker> workers) {
+        return workers.stream()
+                .map(Worker::getAndResetMaxLatency)
+                .max(Duration::compareTo)
+                .orElseThrow();
     }
 
     /**
@@ -252,7 +256,7 @@ final class FailoverIT {
      * last contact only for the killed leader.
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
-        await().atMost(PATIENCE)
+        await().atMost(REQUEST_TIMEOUT)
                 .untilAsserted(() -> {
                     JsonNode autopilot = getJson(client, "/v1/operator/autopilot/state");
                     String leader =
@@ -275,7 +279,7 @@ final class FailoverIT {
 
     private static JsonNode getJson(Node node, String path)
             throws IOException, InterruptedException {
-        Response response = node.client().get(path, PATIENCE);
+        Response response = node.client().get(path, REQUEST_TIMEOUT);
         assertThat(response.isOk()).as(response.text()).isTrue();
         return Json.tree(response.body());
     }

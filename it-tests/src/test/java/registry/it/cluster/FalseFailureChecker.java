@@ -23,84 +23,85 @@ import registry.it.Cluster;
  * affects must stay in the catalog with a passing {@code serfHealth} check.
  */
 final class FalseFailureChecker extends Workload {
-    private static final Duration PATIENCE = Duration.ofSeconds(4);
-    private static final Duration PAUSE = Duration.ofMillis(100);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    private final ActiveFaults weather;
+    private final ActiveFaults activeFaults;
     private final Set<String> names = new TreeSet<>();
-    private final AtomicLong looks = new AtomicLong();
+    private final AtomicLong pollCount = new AtomicLong();
 
     /** The time at which each violation was first seen, for finding it in the agents' logs. */
     private final Map<String, LocalTime> violations = new ConcurrentSkipListMap<>();
 
-    private volatile Set<String> dead = Set.of();
+    private volatile Set<String> failedNodes = Set.of();
 
     /**
      * Creates a checker that polls every agent.
      *
      * @param agents the HTTP address of each agent, by node name
      */
-    FalseFailureChecker(Map<String, URI> agents, ActiveFaults weather) {
-        super(PATIENCE.multipliedBy(2));
-        this.weather = weather;
+    FalseFailureChecker(Map<String, URI> agents, ActiveFaults activeFaults) {
+        super(REQUEST_TIMEOUT.multipliedBy(2));
+        this.activeFaults = activeFaults;
         names.addAll(agents.keySet());
-        agents.forEach((name, agent) -> caller(agent, client -> look(client, name)));
+        agents.forEach((name, agent) -> addWorker(agent, client -> poll(client, name)));
     }
 
-    static FalseFailureChecker in(Cluster cluster, ActiveFaults weather) {
+    static FalseFailureChecker forCluster(Cluster cluster, ActiveFaults activeFaults) {
         var agents = new TreeMap<String, URI>();
         cluster.nodes().forEach(node -> agents.put(node.name(), node.client().agent()));
-        return new FalseFailureChecker(agents, weather);
+        return new FalseFailureChecker(agents, activeFaults);
     }
 
-    long looks() {
-        return looks.get();
+    long pollCount() {
+        return pollCount.get();
     }
 
     /** Returns the nodes that were failed or missing in the latest successful poll. */
-    Set<String> dead() {
-        return dead;
+    Set<String> failedNodes() {
+        return failedNodes;
     }
 
-    private void look(RegistryClient client, String here) throws InterruptedException {
-        LockSupport.parkNanos(PAUSE.toNanos());
-        if (weather.isTroubled(here)) {
+    private void poll(RegistryClient client, String observer) throws InterruptedException {
+        LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+        if (activeFaults.isAffected(observer)) {
             return;
         }
-        Set<String> before = troubled();
+        Set<String> affectedBefore = affectedNodes();
         try {
-            var answer = client.get("/v1/health/state/any?consistent", PATIENCE);
-            if (answer.status() != 200 || weather.isTroubled(here)) {
+            var response = client.get("/v1/health/state/any?consistent", REQUEST_TIMEOUT);
+            if (response.status() != 200 || activeFaults.isAffected(observer)) {
                 return;
             }
             var alive = new HashSet<String>();
-            for (JsonNode check : JSON.readTree(answer.body())) {
+            for (JsonNode check : JSON.readTree(response.body())) {
                 if (check.get("CheckID").asText().equals("serfHealth")
                         && check.get("Status").asText().equals("passing")) {
                     alive.add(check.get("Node").asText());
                 }
             }
-            looks.incrementAndGet();
+            pollCount.incrementAndGet();
             var missing = new TreeSet<>(names);
             missing.removeAll(alive);
-            dead = Set.copyOf(missing);
-            missing.removeAll(before);
-            missing.removeAll(troubled());
+            failedNodes = Set.copyOf(missing);
+            missing.removeAll(affectedBefore);
+            missing.removeAll(affectedNodes());
             for (String name : missing) {
                 violations.putIfAbsent(
-                        "%s was falsely marked as failed, as seen from %s".formatted(name, here),
+                        "%s was falsely marked as failed, as seen from %s"
+                                .formatted(name, observer),
                         LocalTime.now());
             }
-        } catch (IOException unanswered) {
+        } catch (IOException e) {
             // A failed request provides no information about any node.
         }
     }
 
-    private Set<String> troubled() {
-        var troubled = new TreeSet<>(names);
-        troubled.removeIf(name -> !weather.isTroubled(name));
-        return troubled;
+    private Set<String> affectedNodes() {
+        var affected = new TreeSet<>(names);
+        affected.removeIf(name -> !activeFaults.isAffected(name));
+        return affected;
     }
 
     @Override

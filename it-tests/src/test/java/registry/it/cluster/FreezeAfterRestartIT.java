@@ -31,13 +31,13 @@ final class FreezeAfterRestartIT {
      * The duration of a freeze, which is long enough for the other members to mark a frozen member
      * as failed.
      */
-    private static final Duration FROZEN = Duration.ofSeconds(8);
+    private static final Duration FREEZE_DURATION = Duration.ofSeconds(8);
 
     /**
      * The wait after each round. An agent whose name is persistently rejected exits within this
      * time.
      */
-    private static final Duration REFUSED = Duration.ofSeconds(12);
+    private static final Duration NAME_CONFLICT_TIMEOUT = Duration.ofSeconds(12);
 
     @AutoClose private static Cluster cluster;
 
@@ -47,62 +47,63 @@ final class FreezeAfterRestartIT {
         cluster.awaitMembers(7);
     }
 
-    private enum Restart {
-        BEFORE_THE_FREEZE,
-        AT_ITS_BEGIN,
-        IN_ITS_MIDDLE
+    private enum RestartTime {
+        BEFORE_FREEZE,
+        AT_START_OF_FREEZE,
+        IN_MIDDLE_OF_FREEZE
     }
 
     @Test
-    void noAgentEndsBecauseOfWhatFrozenMembersRemember() {
+    void restartedAgentsSurviveOutdatedStateOfFrozenMembers() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         System.out.println("freeze after restart: seed " + seed);
-        var longest = Duration.ZERO;
-        IntPredicate more = Soak.rounds();
-        for (int i = 0; more.test(i); i++) {
+        var maxElapsed = Duration.ZERO;
+        IntPredicate shouldRunRound = Soak.rounds();
+        for (int i = 0; shouldRunRound.test(i); i++) {
             List<Node> nodes = new ArrayList<>(cluster.nodes());
             Collections.shuffle(nodes, random);
             List<Node> killed = nodes.subList(0, 2);
             List<Node> frozen = nodes.subList(2, 3 + i % 4);
-            Restart restart = Restart.values()[random.nextInt(Restart.values().length)];
-            Duration took = round(killed, frozen, restart);
+            RestartTime restart = RestartTime.values()[random.nextInt(RestartTime.values().length)];
+            Duration elapsed = runRound(killed, frozen, restart);
             System.out.printf(
                     "freeze after restart: round %d: killed %s, frozen %s, restart %s: %d ms%n",
-                    i, killed, frozen, restart, took.toMillis());
-            LockSupport.parkNanos(REFUSED.toNanos());
+                    i, killed, frozen, restart, elapsed.toMillis());
+            LockSupport.parkNanos(NAME_CONFLICT_TIMEOUT.toNanos());
             assertThat(cluster.unexpectedlyExitedNodes())
                     .as("round %d, seed %d", i, seed)
                     .isEmpty();
-            longest = took.compareTo(longest) > 0 ? took : longest;
+            maxElapsed = elapsed.compareTo(maxElapsed) > 0 ? elapsed : maxElapsed;
         }
-        assertThat(longest).isLessThan(Duration.ofSeconds(10));
+        assertThat(maxElapsed).isLessThan(Duration.ofSeconds(10));
     }
 
     /**
      * Runs one round, and returns the time until all members see each other. The time is measured
      * from when the freeze has ended and the restarted agents are ready.
      */
-    private static Duration round(List<Node> killed, List<Node> frozen, Restart restart) {
-        if (restart == Restart.BEFORE_THE_FREEZE) {
+    private static Duration runRound(List<Node> killed, List<Node> frozen, RestartTime restart) {
+        if (restart == RestartTime.BEFORE_FREEZE) {
             cluster.kill(killed);
             killed.forEach(Node::spawn);
             frozen.forEach(Node::pause);
-            LockSupport.parkNanos(FROZEN.toNanos());
+            LockSupport.parkNanos(FREEZE_DURATION.toNanos());
         } else {
             frozen.forEach(Node::pause);
             cluster.kill(killed);
-            long wait = restart == Restart.AT_ITS_BEGIN ? 0 : FROZEN.toNanos() / 2;
-            LockSupport.parkNanos(wait);
+            long restartDelayNanos =
+                    restart == RestartTime.AT_START_OF_FREEZE ? 0 : FREEZE_DURATION.toNanos() / 2;
+            LockSupport.parkNanos(restartDelayNanos);
             killed.forEach(Node::spawn);
-            LockSupport.parkNanos(FROZEN.toNanos() - wait);
+            LockSupport.parkNanos(FREEZE_DURATION.toNanos() - restartDelayNanos);
         }
         frozen.forEach(Node::resume);
         long resumed = System.nanoTime();
         for (Node node : killed) {
             node.agent()
                     .awaitReady(); // On an overloaded host, startup alone may take longer than the
-                                   // freeze.
+            // freeze.
         }
         long ready = System.nanoTime();
         cluster.awaitMembers(7);

@@ -24,16 +24,16 @@ import registry.it.NodeLogs;
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class FullHeapIT {
-    private static final Duration SOON = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int VALUE_BYTES = 400_000;
 
     @Test
-    void nobodyEndsAndNothingIsLost() throws Exception {
+    void rejectsWritesWhenHeapIsFullAndKeepsAcceptedData() throws Exception {
         try (Cluster cluster =
                 Cluster.of(3).clients(1).environment("REGISTRY_HEAP", "128m").prepare()) {
-            Node small = cluster.node("s2");
-            small.agent().environment("REGISTRY_HEAP", "96m");
+            Node smallHeapServer = cluster.node("s2");
+            smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             cluster.restart(cluster.nodes());
             RegistryClient client = cluster.node("c1").client();
             put(
@@ -43,52 +43,56 @@ final class FullHeapIT {
 
             var value = new byte[VALUE_BYTES];
             new Random(1).nextBytes(value);
-            Set<String> taken = new TreeSet<>();
-            String refusal = "";
-            for (int i = 0; !refusal.contains("not enough heap memory"); i++) {
-                RegistryClient.Response answer = client.put("/v1/kv/fill/" + i, value, SOON);
-                if (answer.isOk()) {
-                    taken.add("fill/" + i);
+            Set<String> acceptedKeys = new TreeSet<>();
+            String error = "";
+            for (int i = 0; !error.contains("not enough heap memory"); i++) {
+                RegistryClient.Response response = client.put("/v1/kv/fill/" + i, value, TIMEOUT);
+                if (response.isOk()) {
+                    acceptedKeys.add("fill/" + i);
                 } else {
                     // On an overloaded host a write may also fail with a timeout, in which case
                     // the loop continues.
-                    refusal = answer.text();
+                    error = response.text();
                 }
             }
-            assertThat(refusal)
+            assertThat(error)
                     .contains("not enough heap memory on server \"s2\"")
                     .contains("set REGISTRY_HEAP=192m on that server");
-            assertThat(taken).hasSizeGreaterThan(20);
+            assertThat(acceptedKeys).hasSizeGreaterThan(20);
 
             // Check updates must still be accepted, so that a dead service does not stay passing.
             put(client, "/v1/agent/check/fail/service:web", "");
-            await().atMost(SOON)
+            await().atMost(TIMEOUT)
                     .until(() ->
-                            client.get("/v1/health/checks/web", SOON).text().contains("critical"));
+                            client.get("/v1/health/checks/web", TIMEOUT)
+                                    .text()
+                                    .contains("critical"));
 
             cluster.kill(cluster.servers());
-            small.agent().environment("REGISTRY_HEAP", "48m");
+            smallHeapServer.agent().environment("REGISTRY_HEAP", "48m");
             cluster.servers().forEach(Node::spawn);
-            small.agent().awaitExit(SOON);
-            assertThat(small.agent().log())
+            smallHeapServer.agent().awaitExit(TIMEOUT);
+            assertThat(smallHeapServer.agent().log())
                     .contains("the replicated state does not fit in the heap: set REGISTRY_HEAP=");
-            small.agent().environment("REGISTRY_HEAP", "96m");
-            small.restart();
-            await().atMost(SOON)
+            smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
+            smallHeapServer.restart();
+            await().atMost(TIMEOUT)
                     .untilAsserted(() -> {
                         for (Node server : cluster.servers()) {
                             String keys =
-                                    server.client().get("/v1/kv/fill/?keys&stale", SOON).text();
-                            assertThat(JSON.readValue(keys, String[].class)).containsAll(taken);
+                                    server.client().get("/v1/kv/fill/?keys&stale", TIMEOUT).text();
+                            assertThat(JSON.readValue(keys, String[].class))
+                                    .containsAll(acceptedKeys);
                         }
                     });
 
-            client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], SOON);
-            await().atMost(SOON).until(() -> client.put("/v1/kv/fill/new", value, SOON).isOk());
+            client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT);
+            await().atMost(TIMEOUT)
+                    .until(() -> client.put("/v1/kv/fill/new", value, TIMEOUT).isOk());
         }
     }
 
     private static void put(RegistryClient client, String path, String body) throws Exception {
-        assertThat(client.put(path, body.getBytes(UTF_8), SOON).isOk()).isTrue();
+        assertThat(client.put(path, body.getBytes(UTF_8), TIMEOUT).isOk()).isTrue();
     }
 }

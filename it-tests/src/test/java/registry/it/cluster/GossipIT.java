@@ -31,13 +31,13 @@ import registry.it.NodeLogs;
 @ExtendWith(NodeLogs.class)
 final class GossipIT {
     private static final String NEXT_KEY = "i0P+gFTkLPg0h53eNYjydg==";
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** The time after which an agent is marked as failed if its host refuses connections. */
-    private static final Duration RESTART = Duration.ofSeconds(10);
+    private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(10);
 
     /** An outage that is short enough for the agent not to be marked as failed. */
-    private static final Duration ABSENCE = Duration.ofMillis(4_500);
+    private static final Duration SHORT_OUTAGE = Duration.ofMillis(4_500);
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -45,7 +45,7 @@ final class GossipIT {
      * A script that captures all datagrams sent from port 8301 for three seconds and writes them to
      * a file.
      */
-    private static final String RECORD =
+    private static final String CAPTURE_SCRIPT =
             """
             import pickle, socket, sys, time
             raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
@@ -69,7 +69,7 @@ final class GossipIT {
      * A script that replays the captured datagrams. Its arguments are the file, the source address
      * and the target addresses.
      */
-    private static final String SEND_AGAIN =
+    private static final String REPLAY_SCRIPT =
             """
             import pickle, socket, sys, time
             out = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -82,32 +82,32 @@ final class GossipIT {
             print(len(recorded))
             """;
 
-    @TempDir private Path folder;
+    @TempDir private Path tempDir;
 
     private Cluster cluster;
-    private MembershipObservations sightings;
+    private MembershipObservations observations;
 
     @BeforeEach
-    void whole() {
-        cluster = SharedCluster.whole();
-        sightings = new MembershipObservations(cluster);
+    void setUp() {
+        cluster = SharedCluster.healthy();
+        observations = new MembershipObservations(cluster);
     }
 
-    private List<Node> others(Node... but) {
+    private List<Node> others(Node... excluded) {
         var others = new ArrayList<>(cluster.nodes());
-        others.removeAll(List.of(but));
+        others.removeAll(List.of(excluded));
         return others;
     }
 
-    private static void report(String what, Duration took) {
-        System.out.printf("gossip: %s: %d ms%n", what, took.toMillis());
+    private static void report(String description, Duration elapsed) {
+        System.out.printf("gossip: %s: %d ms%n", description, elapsed.toMillis());
     }
 
     /** Returns the {@code serfHealth} checks by node name, using a stale read on the given node. */
-    private static Map<String, JsonNode> health(Node seenBy) throws Exception {
+    private static Map<String, JsonNode> serfHealthChecks(Node observer) throws Exception {
         var checks = new HashMap<String, JsonNode>();
-        var answer = seenBy.client().get("/v1/health/state/any?stale", PATIENCE);
-        for (JsonNode check : JSON.readTree(answer.body())) {
+        var response = observer.client().get("/v1/health/state/any?stale", TIMEOUT);
+        for (JsonNode check : JSON.readTree(response.body())) {
             if (check.path("CheckID").asText().equals("serfHealth")) {
                 checks.put(check.path("Node").asText(), check);
             }
@@ -115,13 +115,13 @@ final class GossipIT {
         return checks;
     }
 
-    private static void awaitHealth(Node seenBy, Node of, String status) {
-        await().atMost(PATIENCE)
+    private static void awaitHealth(Node observer, Node subject, String status) {
+        await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(() -> {
-                    JsonNode check = health(seenBy).get(of.name());
+                    JsonNode check = serfHealthChecks(observer).get(subject.name());
                     assertThat(check == null ? "none" : check.path("Status").asText())
-                            .as("%s, seen by %s", of, seenBy)
+                            .as("%s, seen by %s", subject, observer)
                             .isEqualTo(status);
                 });
     }
@@ -131,41 +131,45 @@ final class GossipIT {
      * sessions and remove its services from discovery.
      */
     @Test
-    void whoIsBackWithinFiveSecondsHasNeverBeenAway() throws Exception {
+    void outageUnderFiveSecondsDoesNotMarkNodeAsFailed() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node frozen = cluster.node("c1");
-        Node cutOff = cluster.node("c2");
+        Node partitioned = cluster.node("c2");
         Node leader = cluster.awaitLeader();
-        Node restarted = others(leader, frozen, cutOff).getFirst();
-        Map<String, JsonNode> before = health(leader);
-        List<String> sessions = List.of(session(frozen), session(cutOff), session(restarted));
+        Node restarted = others(leader, frozen, partitioned).getFirst();
+        Map<String, JsonNode> before = serfHealthChecks(leader);
+        List<String> sessions =
+                List.of(
+                        createSession(frozen),
+                        createSession(partitioned),
+                        createSession(restarted));
 
         long stopped = System.nanoTime();
         restarted.agent().signal("TERM");
-        restarted.agent().awaitExit(PATIENCE);
+        restarted.agent().awaitExit(TIMEOUT);
         restarted.restart();
         Assumptions.assumeTrue(
-                System.nanoTime() - stopped < RESTART.toNanos(),
+                System.nanoTime() - stopped < RESTART_GRACE_PERIOD.toNanos(),
                 "the restart took too long because the host is overloaded");
         frozen.pause();
-        cluster.isolate(cutOff);
-        LockSupport.parkNanos(ABSENCE.toNanos());
+        cluster.isolate(partitioned);
+        LockSupport.parkNanos(SHORT_OUTAGE.toNanos());
         frozen.resume();
         cluster.heal();
 
         for (String session : sessions) {
             for (Node node : cluster.nodes()) {
-                assertThat(node.client().get("/v1/session/info/" + session, PATIENCE).text())
+                assertThat(node.client().get("/v1/session/info/" + session, TIMEOUT).text())
                         .contains(session);
             }
         }
-        assertThat(health(leader)).isEqualTo(before);
-        assertThat(sightings.calledDead()).isEmpty();
+        assertThat(serfHealthChecks(leader)).isEqualTo(before);
+        assertThat(observations.failedOrLeftMembers()).isEmpty();
     }
 
-    private static String session(Node on) throws Exception {
-        var answer = on.client().put("/v1/session/create", new byte[0], PATIENCE);
-        return JSON.readTree(answer.body()).path("ID").asText();
+    private static String createSession(Node node) throws Exception {
+        var response = node.client().put("/v1/session/create", new byte[0], TIMEOUT);
+        return JSON.readTree(response.body()).path("ID").asText();
     }
 
     /**
@@ -173,23 +177,24 @@ final class GossipIT {
      * member's datagrams.
      */
     @Test
-    void aDeadProcessComesBackByItselfAndNotByRecordedDatagrams() throws Exception {
+    void failedMemberRejoinsAfterRestartButNotAfterReplayAttack() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node victim = cluster.node("c2");
-        Path recording = folder.resolve("datagrams");
-        assertThat(python(victim, RECORD, recording.toString())).isGreaterThan(10);
+        Path recording = tempDir.resolve("datagrams");
+        assertThat(runPython(victim, CAPTURE_SCRIPT, recording.toString())).isGreaterThan(10);
         long killed = System.nanoTime();
         victim.agent().process().destroyForcibly();
         List<Node> others = others(victim);
-        Duration took =
-                MembershipObservations.untilAllSee(
+        Duration elapsed =
+                MembershipObservations.awaitStatus(
                         others, "c2", MembershipObservations.FAILED, killed);
-        report("time until all members detect a killed process", took);
-        var again = new ArrayList<String>(List.of(recording.toString(), victim.address()));
-        others.forEach(other -> again.add(other.address()));
+        report("time until all members detect a killed process", elapsed);
+        var replayArguments =
+                new ArrayList<String>(List.of(recording.toString(), victim.address()));
+        others.forEach(other -> replayArguments.add(other.address()));
         Thread attacker =
-                Thread.startVirtualThread(
-                        () -> python(victim, SEND_AGAIN, again.toArray(String[]::new)));
+                Thread.startVirtualThread(() ->
+                        runPython(victim, REPLAY_SCRIPT, replayArguments.toArray(String[]::new)));
         while (attacker.isAlive()) {
             for (Node other : others) {
                 assertThat(MembershipObservations.statusOf(other, "c2"))
@@ -204,46 +209,46 @@ final class GossipIT {
     }
 
     /** Runs a Python script in a node's network namespace and returns the number that it prints. */
-    private static int python(Node in, String script, String... arguments) {
-        var command = new ArrayList<>(in.commandPrefix());
+    private static int runPython(Node node, String script, String... arguments) {
+        var command = new ArrayList<>(node.commandPrefix());
         command.addAll(List.of("python3", "-c", script));
         command.addAll(List.of(arguments));
         return Integer.parseInt(Launcher.run(command, Map.of(), "").all().strip());
     }
 
     @Test
-    void whoLeavesHasLeftAndTheCommandsShowIt() throws Exception {
+    void gracefulLeaveIsVisibleInCatalogAndCli() throws Exception {
         Node leaver = cluster.node("c2");
-        Node asked = cluster.node("s1");
-        long began = System.nanoTime();
+        Node cliNode = cluster.node("s1");
+        long startNanos = System.nanoTime();
         Thread command = Thread.startVirtualThread(leaver::leave);
-        Duration took =
-                MembershipObservations.untilAllSee(
-                        others(leaver), "c2", MembershipObservations.LEFT, began);
-        report("time until all members see a graceful leave, including CLI startup", took);
-        await().atMost(PATIENCE)
+        Duration elapsed =
+                MembershipObservations.awaitStatus(
+                        others(leaver), "c2", MembershipObservations.LEFT, startNanos);
+        report("time until all members see a graceful leave, including CLI startup", elapsed);
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(asked.client().get("/v1/catalog/nodes", PATIENCE).text())
+                        assertThat(cliNode.client().get("/v1/catalog/nodes", TIMEOUT).text())
                                 .doesNotContain("\"c2\""));
         command.join();
 
-        assertThat(asked.cli("members").out())
+        assertThat(cliNode.cli("members").out())
                 .startsWith("Node  Address         Status  Type    Build  Protocol  DC   Segment\n")
                 .contains(
                         "c2    %s:8301  left    client  1.9.8  2         dc1  <default>"
                                 .formatted(leaver.address()))
                 .contains(
                         "s1    %s:8301  alive   server  1.9.8  2         dc1  <all>"
-                                .formatted(asked.address()));
-        assertThat(asked.cli("members", "-status=left", "-detailed").out().lines().skip(1))
+                                .formatted(cliNode.address()));
+        assertThat(cliNode.cli("members", "-status=left", "-detailed").out().lines().skip(1))
                 .singleElement()
                 .asString()
                 .startsWith("c2    " + leaver.address() + ":8301  left    acls=0,build=1.9.8:");
-        assertThat(asked.cli("members", "-status=failed").exit()).isEqualTo(2);
-        assertThat(asked.cli("members", "-wan").out().lines()).hasSize(4);
-        assertThat(asked.cli("force-leave", "-prune", "c2"))
+        assertThat(cliNode.cli("members", "-status=failed").exit()).isEqualTo(2);
+        assertThat(cliNode.cli("members", "-wan").out().lines()).hasSize(4);
+        assertThat(cliNode.cli("force-leave", "-prune", "c2"))
                 .isEqualTo(new Launcher.Result(0, "", ""));
-        MembershipObservations.untilAllSee(others(leaver), "c2", 0, System.nanoTime());
+        MembershipObservations.awaitStatus(others(leaver), "c2", 0, System.nanoTime());
     }
 
     /**
@@ -252,75 +257,75 @@ final class GossipIT {
      * heals.
      */
     @Test
-    void aMinorityMarksNobody() throws Exception {
+    void minorityPartitionDoesNotMarkNodesAsFailedInCatalog() throws Exception {
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node leader = cluster.awaitLeader();
         Node client = cluster.node("c1");
         List<Node> majority = others(leader, client);
         Node witness = majority.getFirst();
-        Map<String, JsonNode> before = health(witness);
-        long cut = System.nanoTime();
+        Map<String, JsonNode> before = serfHealthChecks(witness);
+        long partitionedAt = System.nanoTime();
         cluster.isolate(leader, client);
-        Duration took =
-                MembershipObservations.untilAllSee(
-                        majority, "c1", MembershipObservations.FAILED, cut);
-        report("time until the majority detects an unreachable host", took);
+        Duration elapsed =
+                MembershipObservations.awaitStatus(
+                        majority, "c1", MembershipObservations.FAILED, partitionedAt);
+        report("time until the majority detects an unreachable host", elapsed);
         awaitHealth(witness, leader, "critical");
         awaitHealth(witness, client, "critical");
         for (Node lost : majority) {
-            MembershipObservations.untilAllSee(
+            MembershipObservations.awaitStatus(
                     List.of(leader, client),
                     lost.name(),
                     MembershipObservations.FAILED,
                     System.nanoTime());
         }
         LockSupport.parkNanos(Duration.ofSeconds(2).toNanos());
-        assertThat(health(leader)).hasSize(5);
-        assertThat(health(leader).values())
+        assertThat(serfHealthChecks(leader)).hasSize(5);
+        assertThat(serfHealthChecks(leader).values())
                 .allMatch(check -> check.path("Status").asText().equals("passing"));
 
         assertThat(witness.cli("force-leave", "c1").exit()).isZero();
-        MembershipObservations.untilAllSee(
+        MembershipObservations.awaitStatus(
                 majority, "c1", MembershipObservations.LEFT, System.nanoTime());
         cluster.heal();
         long healed = System.nanoTime();
-        Duration whole = Duration.ZERO;
+        Duration convergenceTime = Duration.ZERO;
         for (Node node : cluster.nodes()) {
-            whole =
-                    MembershipObservations.untilAllSee(
+            convergenceTime =
+                    MembershipObservations.awaitStatus(
                             cluster.nodes(), node.name(), MembershipObservations.ALIVE, healed);
         }
-        report("time until membership converges after a partition heals", whole);
+        report("time until membership converges after a partition heals", convergenceTime);
         awaitHealth(witness, leader, "passing");
         awaitHealth(witness, client, "passing");
-        Map<String, JsonNode> after = health(witness);
+        Map<String, JsonNode> after = serfHealthChecks(witness);
         assertThat(majority)
                 .as("nodes of the majority were never marked as failed")
                 .allMatch(node -> after.get(node.name()).equals(before.get(node.name())));
     }
 
     @Test
-    void theKeyIsChangedOnAllNodesAndOutlivesThem() throws Exception {
-        Node asked = cluster.node("c1");
-        assertThat(asked.cli("keyring", "-list").out())
+    void rotatedKeyReachesAllNodesAndSurvivesRestart() throws Exception {
+        Node cliNode = cluster.node("c1");
+        assertThat(cliNode.cli("keyring", "-list").out())
                 .isEqualTo(
                         "==> Gathering installed encryption keys...\n\nWAN:\n  %1$s [3/3]\n\ndc1 (LAN):\n  %1$s [5/5]\n"
                                 .formatted(SharedCluster.KEY));
-        rotate(asked, SharedCluster.KEY, NEXT_KEY);
-        assertThat(asked.cli("keyring", "-list").out())
+        rotateKey(cliNode, SharedCluster.KEY, NEXT_KEY);
+        assertThat(cliNode.cli("keyring", "-list").out())
                 .contains(NEXT_KEY + " [5/5]")
                 .doesNotContain(SharedCluster.KEY);
         Node restarted = cluster.node("c2");
         restarted.kill();
         restarted.restart();
         cluster.awaitMembers(5);
-        rotate(asked, NEXT_KEY, SharedCluster.KEY);
-        assertThat(sightings.calledDead().keySet()).isSubsetOf("c2");
+        rotateKey(cliNode, NEXT_KEY, SharedCluster.KEY);
+        assertThat(observations.failedOrLeftMembers().keySet()).isSubsetOf("c2");
     }
 
-    private static void rotate(Node asked, String from, String to) {
+    private static void rotateKey(Node cliNode, String from, String to) {
         for (String step : List.of("-install=" + to, "-use=" + to, "-remove=" + from)) {
-            Launcher.Result result = asked.cli("keyring", step);
+            Launcher.Result result = cliNode.cli("keyring", step);
             assertThat(result.exit()).as(result.all()).isZero();
         }
     }

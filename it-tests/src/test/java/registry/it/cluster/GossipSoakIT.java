@@ -21,27 +21,27 @@ import registry.it.Soak;
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class GossipSoakIT {
-    private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final Duration SETTLED = Duration.ofSeconds(5);
+    private static final String GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    private static final Duration SETTLE_DELAY = Duration.ofSeconds(5);
     private static final int MEMBERS = 10;
 
     private static Cluster start() {
-        Cluster cluster = Cluster.of(3).clients(MEMBERS - 3).with("encrypt", KEY).start();
+        Cluster cluster = Cluster.of(3).clients(MEMBERS - 3).with("encrypt", GOSSIP_KEY).start();
         Assumptions.assumeTrue(cluster.hasNetwork());
         cluster.awaitMembers(MEMBERS);
         return cluster;
     }
 
-    private static void pass(Duration time) {
+    private static void sleep(Duration time) {
         long end = System.nanoTime() + time.toNanos();
         while (System.nanoTime() < end) {
             LockSupport.parkNanos(end - System.nanoTime());
         }
     }
 
-    private static List<Node> others(Cluster cluster, Node but) {
+    private static List<Node> others(Cluster cluster, Node excluded) {
         var others = new ArrayList<>(cluster.nodes());
-        others.remove(but);
+        others.remove(excluded);
         return others;
     }
 
@@ -50,25 +50,25 @@ final class GossipSoakIT {
      * packets are lost.
      */
     @Test
-    void theLivingAreNotCalledDead() {
+    void packetLossCausesNoFalseFailures() {
         try (Cluster cluster = start()) {
             // Block UDP first, because TCP connections stall for a while after heavy packet loss.
             cluster.blockUdp();
-            nobodyIsCalledDead(cluster, "UDP blocked");
+            assertNoFalseFailures(cluster, "UDP blocked");
             cluster.heal();
             for (int percent : List.of(0, 10, 20, 30)) {
                 cluster.loseEverywhere(percent);
-                nobodyIsCalledDead(cluster, percent + "% packet loss in each direction");
+                assertNoFalseFailures(cluster, percent + "% packet loss in each direction");
             }
         }
     }
 
-    private static void nobodyIsCalledDead(Cluster cluster, String trouble) {
-        var sightings = new MembershipObservations(cluster);
-        pass(Soak.LENGTH.dividedBy(5));
-        Map<String, Integer> dead = sightings.calledDead();
-        report(trouble + ": members marked as failed", dead);
-        assertThat(dead).as(trouble).isEmpty();
+    private static void assertNoFalseFailures(Cluster cluster, String fault) {
+        var observations = new MembershipObservations(cluster);
+        sleep(Soak.LENGTH.dividedBy(5));
+        Map<String, Integer> failed = observations.failedOrLeftMembers();
+        report(fault + ": members marked as failed", failed);
+        assertThat(failed).as(fault).isEmpty();
     }
 
     /**
@@ -76,47 +76,50 @@ final class GossipSoakIT {
      * packets.
      */
     @Test
-    void theDeadAreSeenAndAccuseNobody() throws Exception {
+    void detectsKilledAndFrozenMembersWithoutFalseFailures() throws Exception {
         try (Cluster cluster = start()) {
-            var killed = new ArrayList<Duration>();
-            var frozen = new ArrayList<Duration>();
-            IntPredicate more = Soak.rounds();
-            for (int round = 0; more.test(round); round++) {
+            var killDetectionTimes = new ArrayList<Duration>();
+            var freezeDetectionTimes = new ArrayList<Duration>();
+            IntPredicate shouldRunRound = Soak.rounds();
+            for (int round = 0; shouldRunRound.test(round); round++) {
                 cluster.loseEverywhere(round % 2 * 20);
                 Node victim = cluster.clients().get(round % cluster.clients().size());
                 List<Node> others = others(cluster, victim);
-                var sightings = new MembershipObservations(cluster);
-                long began = System.nanoTime();
+                var observations = new MembershipObservations(cluster);
+                long startNanos = System.nanoTime();
                 victim.agent().process().destroyForcibly();
-                killed.add(
-                        MembershipObservations.untilAllSee(
-                                others, victim.name(), MembershipObservations.FAILED, began));
+                killDetectionTimes.add(
+                        MembershipObservations.awaitStatus(
+                                others, victim.name(), MembershipObservations.FAILED, startNanos));
                 victim.kill();
                 victim.restart();
                 cluster.awaitMembers(MEMBERS);
-                pass(SETTLED);
-                began = System.nanoTime();
+                sleep(SETTLE_DELAY);
+                startNanos = System.nanoTime();
                 victim.pause();
-                frozen.add(
-                        MembershipObservations.untilAllSee(
-                                others, victim.name(), MembershipObservations.FAILED, began));
+                freezeDetectionTimes.add(
+                        MembershipObservations.awaitStatus(
+                                others, victim.name(), MembershipObservations.FAILED, startNanos));
                 victim.resume();
                 cluster.awaitMembers(MEMBERS);
-                pass(SETTLED);
-                assertThat(sightings.calledDead().keySet()).isSubsetOf(victim.name());
+                sleep(SETTLE_DELAY);
+                assertThat(observations.failedOrLeftMembers().keySet()).isSubsetOf(victim.name());
             }
-            report("time until all members detect kill -9 (ms)", sorted(killed));
-            report("time until all members detect a freeze (ms)", sorted(frozen));
-            assertThat(sorted(killed).get(killed.size() / 2)).isLessThan(13_000L);
-            assertThat(sorted(frozen).getLast()).isLessThan(12_000L);
+            report("time until all members detect kill -9 (ms)", sortedMillis(killDetectionTimes));
+            report(
+                    "time until all members detect a freeze (ms)",
+                    sortedMillis(freezeDetectionTimes));
+            assertThat(sortedMillis(killDetectionTimes).get(killDetectionTimes.size() / 2))
+                    .isLessThan(13_000L);
+            assertThat(sortedMillis(freezeDetectionTimes).getLast()).isLessThan(12_000L);
         }
     }
 
-    private static List<Long> sorted(List<Duration> times) {
+    private static List<Long> sortedMillis(List<Duration> times) {
         return times.stream().map(Duration::toMillis).sorted().toList();
     }
 
-    private static void report(String what, Object figure) {
-        System.out.printf("gossip: %s: %s%n", what, figure);
+    private static void report(String description, Object value) {
+        System.out.printf("gossip: %s: %s%n", description, value);
     }
 }

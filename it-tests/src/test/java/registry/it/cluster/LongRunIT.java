@@ -43,60 +43,60 @@ import registry.it.Soak;
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class LongRunIT {
-    private static final Duration ASK = Duration.ofSeconds(20);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
-    @TempDir private Path folder;
+    @TempDir private Path tempDir;
 
-    private final ScheduledExecutorService clock = Executors.newScheduledThreadPool(4);
+    private final ScheduledExecutorService scheduler = Executors.newScheduledThreadPool(4);
     private final List<HttpServer> backends = new ArrayList<>();
     private final Map<String, Integer> failures = Collections.synchronizedMap(new TreeMap<>());
-    private int front;
+    private int frontendPort;
 
     @Test
-    void nothingRises() throws Exception {
-        var holdings = new ResourceUsage();
+    void resourceUsageStaysFlatUnderContinuousLoad() throws Exception {
+        var usage = new ResourceUsage();
         try (Cluster cluster = Cluster.of(3).clients(2).onLoopback().start()) {
-            Process companion = startHaproxy(cluster);
+            Process registryHaproxy = startHaproxy(cluster);
             try {
                 for (Node node : cluster.nodes()) {
-                    holdings.watch(node.name(), node.agent().pid(), node.agent().dataDir());
+                    usage.watch(node.name(), node.agent().pid(), node.agent().dataDir());
                 }
-                holdings.watch("registry-haproxy", companion.pid(), folder.resolve("data"));
-                long haproxy = companion.children().findFirst().orElseThrow().pid();
-                holdings.watch("haproxy", haproxy, folder.resolve("none"));
-                keepBusy(cluster);
-                clock.scheduleAtFixedRate(() -> sample(holdings), 0, 30, TimeUnit.SECONDS);
+                usage.watch("registry-haproxy", registryHaproxy.pid(), tempDir.resolve("data"));
+                long haproxy = registryHaproxy.children().findFirst().orElseThrow().pid();
+                usage.watch("haproxy", haproxy, tempDir.resolve("none"));
+                startLoad(cluster);
+                scheduler.scheduleAtFixedRate(() -> sample(usage), 0, 30, TimeUnit.SECONDS);
                 Awaitility.await()
                         .pollInterval(Duration.ofSeconds(1))
                         .atMost(Soak.LENGTH.plusMinutes(1))
                         .failFast(() ->
                                 !cluster.unexpectedlyExitedNodes().isEmpty()
-                                        || !companion.isAlive())
-                        .until(() -> holdings.length().compareTo(Soak.LENGTH) >= 0);
+                                        || !registryHaproxy.isAlive())
+                        .until(() -> usage.elapsed().compareTo(Soak.LENGTH) >= 0);
             } finally {
-                clock.shutdownNow();
-                companion.destroy();
-                companion.onExit().get(20, TimeUnit.SECONDS);
+                scheduler.shutdownNow();
+                registryHaproxy.destroy();
+                registryHaproxy.onExit().get(20, TimeUnit.SECONDS);
                 backends.forEach(backend -> backend.stop(0));
             }
         }
         System.out.println("long run: failed requests: " + failures);
-        assertThat(holdings.risen()).isEmpty();
+        assertThat(usage.suspectedLeaks()).isEmpty();
         assertThat(failures).isEmpty();
     }
 
     /** Takes a sample and rewrites the CSV file, so that an aborted run keeps its measurements. */
-    private static void sample(ResourceUsage holdings) {
-        holdings.take();
+    private static void sample(ResourceUsage usage) {
+        usage.takeSample();
         try {
-            holdings.write(Path.of("target/long-run.csv"));
+            usage.write(Path.of("target/long-run.csv"));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     private Process startHaproxy(Cluster cluster) throws IOException {
-        front = Ports.free(1)[0];
+        frontendPort = Ports.free(1)[0];
         for (Node client : cluster.clients()) {
             var backend =
                     HttpServer.create(
@@ -119,9 +119,9 @@ final class LongRunIT {
                     """
                             .formatted(backend.getAddress().getPort(), check));
         }
-        Path input =
+        Path configFile =
                 Files.writeString(
-                        folder.resolve("haproxy.yaml"),
+                        tempDir.resolve("haproxy.yaml"),
                         """
                         agents: [%s]
                         data_dir: data
@@ -136,31 +136,32 @@ final class LongRunIT {
                                                         .map(node ->
                                                                 node.client().agent().toString())
                                                         .toList()),
-                                        front));
-        Process companion = Launcher.startRegistryHaproxy(input, folder.resolve("companion.log"));
-        var client = new RegistryClient(URI.create("http://127.0.0.1:" + front), null);
+                                        frontendPort));
+        Process registryHaproxy =
+                Launcher.startRegistryHaproxy(configFile, tempDir.resolve("companion.log"));
+        var client = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null);
         Awaitility.await()
                 .atMost(Duration.ofMinutes(1))
                 .ignoreExceptions()
-                .until(() -> client.get("/", ASK).isOk());
-        return companion;
+                .until(() -> client.get("/", REQUEST_TIMEOUT).isOk());
+        return registryHaproxy;
     }
 
     /** Starts a load of about 25 requests per second, spread over all agents and HAProxy. */
-    private void keepBusy(Cluster cluster) {
+    private void startLoad(Cluster cluster) {
         List<Node> nodes = cluster.nodes();
         List<Node> clients = cluster.clients();
-        every(
+        scheduleEvery(
                 100,
                 "key",
                 n -> {
                     Node node = nodes.get(n % nodes.size());
                     String key = "/v1/kv/long/" + n * 7919 % 2_000;
                     return n % 10 == 9
-                            ? node.client().send("DELETE", key, new byte[0], ASK)
+                            ? node.client().send("DELETE", key, new byte[0], REQUEST_TIMEOUT)
                             : put(node, key, "x".repeat(n % 2_000));
                 });
-        every(
+        scheduleEvery(
                 500,
                 "registration",
                 n -> {
@@ -179,7 +180,7 @@ final class LongRunIT {
                         node,
                         "/v1/agent/service/register",
                         "{\"Name\": \"flaps\", \"Port\": 1, \"Check\": {\"CheckID\": \"flaps\", \"TTL\": \"1h\"}}"));
-        every(
+        scheduleEvery(
                 500,
                 "flap",
                 n ->
@@ -187,7 +188,7 @@ final class LongRunIT {
                                 clients.get(n % 2),
                                 "/v1/agent/check/" + (n / 2 % 2 == 0 ? "fail" : "pass") + "/flaps",
                                 ""));
-        every(
+        scheduleEvery(
                 1_000,
                 "session",
                 n -> {
@@ -201,30 +202,30 @@ final class LongRunIT {
                             ? put(node, "/v1/kv/lock/" + n % 5 + "?release=" + id, "")
                             : put(node, "/v1/session/destroy/" + id, "");
                 });
-        var web = new RegistryClient(URI.create("http://127.0.0.1:" + front), null);
-        every(100, "request through HAProxy", n -> web.get("/", ASK));
+        var web = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null);
+        scheduleEvery(100, "request through HAProxy", n -> web.get("/", REQUEST_TIMEOUT));
     }
 
     /** A periodic request that is parameterized by its sequence number. */
-    private interface Call {
-        RegistryClient.Response make(int number) throws IOException, InterruptedException;
+    private interface Request {
+        RegistryClient.Response send(int number) throws IOException, InterruptedException;
     }
 
-    private void every(long millis, String what, Call call) {
+    private void scheduleEvery(long millis, String description, Request request) {
         var number = new AtomicInteger();
-        clock.scheduleAtFixedRate(
+        scheduler.scheduleAtFixedRate(
                 () -> {
                     String failure;
                     try {
-                        var answer = call.make(number.getAndIncrement());
-                        failure = answer.isOk() ? "" : answer.status() + " " + answer.text();
+                        var response = request.send(number.getAndIncrement());
+                        failure = response.isOk() ? "" : response.status() + " " + response.text();
                     } catch (IOException | RuntimeException e) {
                         failure = e.toString();
                     } catch (InterruptedException e) {
                         return;
                     }
                     if (!failure.isEmpty()) {
-                        failures.merge(what + ": " + failure, 1, Integer::sum);
+                        failures.merge(description + ": " + failure, 1, Integer::sum);
                     }
                 },
                 0,
@@ -234,7 +235,7 @@ final class LongRunIT {
 
     private static RegistryClient.Response put(Node node, String path, String body) {
         try {
-            return node.client().put(path, body.getBytes(UTF_8), ASK);
+            return node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (InterruptedException e) {

@@ -23,35 +23,36 @@ final class MembershipObservations {
     static final int LEFT = 3;
     static final int FAILED = 4;
 
-    private static final Duration ASK = Duration.ofSeconds(2);
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * The polling interval per observer. The interval grows with the number of observers so that
      * polling does not starve gossip of CPU in a large cluster.
      */
-    private static final Duration PAUSE = Duration.ofMillis(5);
+    private static final Duration POLL_INTERVAL_PER_OBSERVER = Duration.ofMillis(5);
 
-    private static final Pattern GONE =
+    private static final Pattern FAILED_OR_LEFT_PATTERN =
             Pattern.compile("gossip member (?:failed|left): node=(\\S+)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Cluster cluster;
-    private final Map<Node, Integer> read = new ConcurrentHashMap<>();
+    private final Map<Node, Integer> logOffsets = new ConcurrentHashMap<>();
 
     MembershipObservations(Cluster cluster) {
         this.cluster = cluster;
-        forgetLogs();
+        skipExistingLogs();
     }
 
     /**
      * Returns the status of member {@code name} as seen by {@code observer}: 0 if the member is
      * unknown, or -1 if the request fails.
      */
-    static int statusOf(Node seenBy, String name) {
+    static int statusOf(Node observer, String name) {
         try {
             for (JsonNode member :
-                    JSON.readTree(seenBy.client().get("/v1/agent/members", ASK).body())) {
+                    JSON.readTree(
+                            observer.client().get("/v1/agent/members", REQUEST_TIMEOUT).body())) {
                 if (member.path("Name").asText().equals(name)) {
                     return member.path("Status").asInt();
                 }
@@ -72,54 +73,57 @@ final class MembershipObservations {
      *     are measured
      * @return the time until the last observer reported the status
      */
-    static Duration untilAllSee(Collection<Node> seers, String name, int status, long since)
+    static Duration awaitStatus(
+            Collection<Node> observers, String name, int status, long sinceNanos)
             throws InterruptedException {
         Map<Node, Long> seen = new ConcurrentHashMap<>();
-        long pause = PAUSE.toNanos() * seers.size();
-        List<Thread> askers =
-                seers.stream()
-                        .map(seer ->
+        long pollIntervalNanos = POLL_INTERVAL_PER_OBSERVER.toNanos() * observers.size();
+        List<Thread> pollers =
+                observers.stream()
+                        .map(observer ->
                                 Thread.startVirtualThread(() -> {
-                                    long deadline = since + PATIENCE.toNanos();
+                                    long deadline = sinceNanos + TIMEOUT.toNanos();
                                     while (System.nanoTime() < deadline) {
-                                        if (statusOf(seer, name) == status) {
-                                            seen.put(seer, System.nanoTime());
+                                        if (statusOf(observer, name) == status) {
+                                            seen.put(observer, System.nanoTime());
                                             return;
                                         }
-                                        LockSupport.parkNanos(pause);
+                                        LockSupport.parkNanos(pollIntervalNanos);
                                     }
                                 }))
                         .toList();
-        for (Thread asker : askers) {
-            asker.join();
+        for (Thread poller : pollers) {
+            poller.join();
         }
-        if (seen.size() < seers.size()) {
+        if (seen.size() < observers.size()) {
             throw new AssertionError(
                     "timed out waiting for all observers to see %s with status %d; seen only by %s"
                             .formatted(name, status, seen.keySet()));
         }
         return Duration.ofNanos(
-                seen.values().stream().mapToLong(Long::longValue).max().orElse(since) - since);
+                seen.values().stream().mapToLong(Long::longValue).max().orElse(sinceNanos)
+                        - sinceNanos);
     }
 
     /**
      * Returns how often each member was logged as failed or left, by name, counting the log lines
      * that all nodes have written since the previous call or since this object was created.
      */
-    Map<String, Integer> calledDead() {
-        Map<String, Integer> dead = new TreeMap<>();
+    Map<String, Integer> failedOrLeftMembers() {
+        Map<String, Integer> counts = new TreeMap<>();
         for (Node node : cluster.nodes()) {
             String log = node.agent().log();
-            Matcher gone = GONE.matcher(log.substring(read.getOrDefault(node, 0)));
-            while (gone.find()) {
-                dead.merge(gone.group(1), 1, Integer::sum);
+            Matcher matcher =
+                    FAILED_OR_LEFT_PATTERN.matcher(log.substring(logOffsets.getOrDefault(node, 0)));
+            while (matcher.find()) {
+                counts.merge(matcher.group(1), 1, Integer::sum);
             }
-            read.put(node, log.length());
+            logOffsets.put(node, log.length());
         }
-        return dead;
+        return counts;
     }
 
-    void forgetLogs() {
-        cluster.nodes().forEach(node -> read.put(node, node.agent().log().length()));
+    void skipExistingLogs() {
+        cluster.nodes().forEach(node -> logOffsets.put(node, node.agent().log().length()));
     }
 }

@@ -37,7 +37,7 @@ final class MixedFaultsIT {
      * The time within which a blocking query must wake up. It is shorter than the queries' wait
      * time of 40 s, so a lost wakeup is detected.
      */
-    private static final Duration WAKE_UP = Duration.ofSeconds(30);
+    private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * The timing of a run.
@@ -47,11 +47,11 @@ final class MixedFaultsIT {
      * @param ageTolerance by how much a stale response may understate its age
      */
     private record Timing(
-            Duration pace, Durations faults, Duration deadline, Duration ageTolerance) {}
+            Duration requestInterval, Durations faults, Duration deadline, Duration ageTolerance) {}
 
     /** Runs a few short faults, with limits that an overloaded host can meet. */
     @Test
-    void someFaults() throws Exception {
+    void invariantsHoldUnderSelectedFaults() throws Exception {
         List<Fault> faults =
                 selected(
                         Fault.ONE_WAY,
@@ -62,18 +62,18 @@ final class MixedFaultsIT {
                         Fault.POWER_CUT_ONE_STAYS_OFF);
         var durations = new Durations(ofSeconds(4), ofSeconds(3));
         var timing = new Timing(ofMillis(200), durations, ofSeconds(60), ofSeconds(10));
-        mix(Cluster.of(3), faults, count -> count < faults.size(), timing);
+        runWithFaults(Cluster.of(3), faults, count -> count < faults.size(), timing);
     }
 
     /** Runs every fault at least once, and enforces the 15 s deadline for discovery. */
     @Tag("soak")
     @Test
-    void allFaults() throws Exception {
+    void invariantsHoldUnderAllFaults() throws Exception {
         List<Fault> faults = selected(Fault.values());
         var durations = new Durations(ofSeconds(12), ofSeconds(20));
-        Duration pace = ofMillis(Long.getLong("registry.paceMillis", 20));
-        var timing = new Timing(pace, durations, ofSeconds(15), ofSeconds(3));
-        mix(
+        Duration requestInterval = ofMillis(Long.getLong("registry.paceMillis", 20));
+        var timing = new Timing(requestInterval, durations, ofSeconds(15), ofSeconds(3));
+        runWithFaults(
                 Cluster.of(3).clocks(),
                 faults,
                 Soak.rounds().or(count -> count < faults.size()),
@@ -92,53 +92,55 @@ final class MixedFaultsIT {
      *
      * @param shouldContinue decides from the number of injected faults whether to inject another
      */
-    private static void mix(
-            Cluster.Builder plan, List<Fault> faults, IntPredicate more, Timing timing)
+    private static void runWithFaults(
+            Cluster.Builder plan, List<Fault> faults, IntPredicate shouldContinue, Timing timing)
             throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
-        Duration pace = timing.pace();
+        Duration requestInterval = timing.requestInterval();
         System.out.println("mix: seed " + seed);
         try (Cluster cluster =
-                plan.clients(2).disks(192).with("service", Discovery.SERVICE).start()) {
+                plan.clients(2).disks(192).with("service", DiscoveryWorkload.SERVICE).start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Assumptions.assumeTrue(
                     cluster.hasClocks() || !faults.contains(Fault.WRONG_CLOCKS),
                     "clock faults require a C compiler");
             List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
-            var weather = new ActiveFaults();
-            try (var registers = new Registers(agents, seed, pace);
-                    var acknowledged = new DurabilityWorkload(agents, pace);
-                    var locks = new Locks("a", agents, seed, pace);
-                    var otherLocks = new Locks("b", agents, seed + agents.size(), pace);
-                    var watchers = new Watchers(agents, weather, WAKE_UP);
-                    var deaths = FalseFailureChecker.in(cluster, weather);
+            var activeFaults = new ActiveFaults();
+            try (var registers = new RegisterWorkload(agents, seed, requestInterval);
+                    var durability = new DurabilityWorkload(agents, requestInterval);
+                    var locks = new LockWorkload("a", agents, seed, requestInterval);
+                    var otherLocks =
+                            new LockWorkload("b", agents, seed + agents.size(), requestInterval);
+                    var watchers = new WatchWorkload(agents, activeFaults, WAKEUP_TIMEOUT);
+                    var failureChecker = FalseFailureChecker.forCluster(cluster, activeFaults);
                     var outcomes = new WriteOutcomes(agents);
                     var discovery =
-                            new Discovery(cluster, timing.deadline(), timing.ageTolerance())) {
-                var maker =
+                            new DiscoveryWorkload(
+                                    cluster, timing.deadline(), timing.ageTolerance())) {
+                var nemesis =
                         new Nemesis(
                                 cluster,
-                                weather,
-                                deaths,
+                                activeFaults,
+                                failureChecker,
                                 discovery,
-                                acknowledged,
+                                durability,
                                 random,
                                 timing.faults());
-                List<Workload> all =
+                List<Workload> workloads =
                         List.of(
                                 registers,
-                                acknowledged,
+                                durability,
                                 locks,
                                 otherLocks,
                                 watchers,
-                                deaths,
+                                failureChecker,
                                 outcomes,
                                 discovery);
                 discovery.startInstances();
                 discovery.addMarker(cluster.awaitLeader());
                 // The first requests to a new agent are slow, so no deadline applies yet.
-                all.forEach(Workload::start);
+                workloads.forEach(Workload::start);
                 awaitRounds(watchers);
                 discovery.expect("the start", List.of(), List.of());
                 discovery.awaitConvergence();
@@ -146,24 +148,26 @@ final class MixedFaultsIT {
 
                 var order = new ArrayList<>(faults);
                 // Stop at the first discovery violation, while the logs still show its cause.
-                for (int count = 0; more.test(count) && discovery.violations().isEmpty(); count++) {
+                for (int count = 0;
+                        shouldContinue.test(count) && discovery.violations().isEmpty();
+                        count++) {
                     if (count % order.size() == 0) {
                         Collections.shuffle(order, random);
                     }
                     try {
-                        maker.make(order.get(count % order.size()));
+                        nemesis.runFault(order.get(count % order.size()));
                     } catch (ConditionTimeoutException e) {
                         throw new AssertionError(
                                 "%s; earlier violations: %s %s"
                                         .formatted(
                                                 e.getMessage(),
                                                 discovery.violations(),
-                                                maker.violations()),
+                                                nemesis.violations()),
                                 e);
                     }
                     awaitRounds(watchers);
                 }
-                for (Workload workload : all) {
+                for (Workload workload : workloads) {
                     workload.stop();
                 }
                 System.out.printf(
@@ -171,24 +175,24 @@ final class MixedFaultsIT {
                                 + "acquisitions (%d ended by session invalidation), %d watch rounds, %d "
                                 + "failure detection polls, %d rejected writes, %d discovery responses, "
                                 + "seed %d%n",
-                        maker.figures(),
-                        registers.answered(),
-                        acknowledged.count(),
+                        nemesis.summary(),
+                        registers.completedCount(),
+                        durability.count(),
                         locks.count() + otherLocks.count(),
                         locks.invalidated() + otherLocks.invalidated(),
                         watchers.rounds(),
-                        deaths.looks(),
+                        failureChecker.pollCount(),
                         outcomes.rejections(),
                         discovery.responses(),
                         seed);
-                var violations = new ArrayList<>(maker.violations());
-                for (Workload workload : all.reversed()) {
+                var violations = new ArrayList<>(nemesis.violations());
+                for (Workload workload : workloads.reversed()) {
                     violations.addAll(workload.violations());
                 }
                 if (!cluster.unexpectedlyExitedNodes().isEmpty()) {
                     violations.add(cluster.unexpectedlyExitedNodes() + " exited unexpectedly");
                 }
-                violations.addAll(Replicas.differences(cluster));
+                violations.addAll(ReplicaChecker.differences(cluster));
                 assertThat(violations).as("seed %d", seed).isEmpty();
             } finally {
                 saveLogs(cluster, seed);
@@ -208,11 +212,11 @@ final class MixedFaultsIT {
      * Waits for three more watch rounds without faults, because a lost wakeup is only detected
      * while no fault is active.
      */
-    private static void awaitRounds(Watchers watchers) {
+    private static void awaitRounds(WatchWorkload watchers) {
         long rounds = watchers.rounds();
         await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(WAKE_UP.multipliedBy(3))
+                .atMost(WAKEUP_TIMEOUT.multipliedBy(3))
                 .until(() -> watchers.rounds() > rounds + 2);
     }
 }

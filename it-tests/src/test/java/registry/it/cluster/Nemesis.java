@@ -27,7 +27,7 @@ import registry.it.cluster.Fault.Effect;
  *
  * <ol>
  *   <li>injects the fault and stops some service instances;
- *   <li>sets the expectation of {@link Discovery}, and holds the fault;
+ *   <li>sets the expectation of {@link DiscoveryWorkload}, and holds the fault;
  *   <li>removes the fault and restarts the instances;
  *   <li>waits until the cluster has recovered and discovery has converged.
  * </ol>
@@ -35,42 +35,42 @@ import registry.it.cluster.Fault.Effect;
  * <p>It also measures how long writes, discovery and the recovery were delayed.
  */
 final class Nemesis {
-    private static final Duration HEALED = Duration.ofSeconds(180);
-    private static final Duration WRITABLE = Duration.ofSeconds(60);
+    private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(180);
+    private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * The write timeout after a loss of quorum. It includes restarting all agents, which can be
      * slow on an overloaded host.
      */
-    private static final Duration WRITABLE_AGAIN = Duration.ofSeconds(180);
+    private static final Duration WRITE_TIMEOUT_AFTER_QUORUM_LOSS = Duration.ofSeconds(180);
 
-    private static final Duration TRY = Duration.ofMillis(100);
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
-    private static final Duration SHORTEST = Duration.ofMillis(300);
+    private static final Duration PROBE_INTERVAL = Duration.ofMillis(100);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration MIN_FAULT_DURATION = Duration.ofMillis(300);
     private static final long DAY_SECONDS = 86_400;
-    private static final long LONGEST_DELAY_MILLIS = 300;
+    private static final long MAX_DELAY_MILLIS = 300;
     private static final int LARGE_VALUES = 12;
     private static final int LARGE_VALUE_BYTES = 400_000;
 
     /** Long enough for gossip to mark a member as failed, and for data to become clearly stale. */
-    private static final Duration OUTAGE = Duration.ofSeconds(11);
+    private static final Duration OUTAGE_DURATION = Duration.ofSeconds(11);
 
     private final Cluster cluster;
-    private final ActiveFaults weather;
-    private final FalseFailureChecker deaths;
-    private final Discovery discovery;
-    private final DurabilityWorkload acknowledged;
+    private final ActiveFaults activeFaults;
+    private final FalseFailureChecker failureChecker;
+    private final DiscoveryWorkload discovery;
+    private final DurabilityWorkload durability;
     private final OtherClusters otherClusters;
     private final Random random;
     private final Durations durations;
     private final Map<Fault, List<Long>> convergedAfter = new EnumMap<>(Fault.class);
     private final Map<Fault, List<Long>> writableAfter = new EnumMap<>(Fault.class);
-    private final Map<Fault, List<Long>> healedAfter = new EnumMap<>(Fault.class);
+    private final Map<Fault, List<Long>> recoveredAfter = new EnumMap<>(Fault.class);
     private final List<String> violations = new ArrayList<>();
-    private final AtomicLong tries = new AtomicLong();
+    private final AtomicLong probeCount = new AtomicLong();
 
     /** The key of the last acknowledged write. */
-    private volatile String pulse = "";
+    private volatile String lastProbeKey = "";
 
     /**
      * The durations for which faults stay active.
@@ -88,86 +88,88 @@ final class Nemesis {
 
     Nemesis(
             Cluster cluster,
-            ActiveFaults weather,
-            FalseFailureChecker deaths,
-            Discovery discovery,
-            DurabilityWorkload acknowledged,
+            ActiveFaults activeFaults,
+            FalseFailureChecker failureChecker,
+            DiscoveryWorkload discovery,
+            DurabilityWorkload durability,
             Random random,
             Durations durations) {
         this.cluster = cluster;
-        this.weather = weather;
-        this.deaths = deaths;
+        this.activeFaults = activeFaults;
+        this.failureChecker = failureChecker;
         this.discovery = discovery;
-        this.acknowledged = acknowledged;
+        this.durability = durability;
         this.random = random;
         this.durations = durations;
         otherClusters = new OtherClusters(cluster);
     }
 
     /** Injects one fault, removes it, and waits until the cluster has recovered. */
-    void make(Fault trouble) throws InterruptedException {
-        List<Node> victims = victims(trouble);
-        weather.trouble(affectedNodes(trouble, victims));
-        System.out.printf("%tT.%<tL %s %s%n", System.currentTimeMillis(), trouble, victims);
+    void runFault(Fault faultType) throws InterruptedException {
+        List<Node> victims = victims(faultType);
+        activeFaults.begin(affectedNodes(faultType, victims));
+        System.out.printf("%tT.%<tL %s %s%n", System.currentTimeMillis(), faultType, victims);
         discovery.expectNothing();
-        ActiveFault fault = inject(trouble, victims);
-        long ended;
+        ActiveFault injected = inject(faultType, victims);
+        long endNanos;
         try {
-            hold(trouble, victims);
+            holdFault(faultType, victims);
         } finally {
-            System.out.printf("%tT.%<tL end of %s%n", System.currentTimeMillis(), trouble);
+            System.out.printf("%tT.%<tL end of %s%n", System.currentTimeMillis(), faultType);
             discovery.expectNothing();
-            ended = System.nanoTime();
-            fault.remove();
+            endNanos = System.nanoTime();
+            injected.remove();
         }
         discovery.startInstances();
-        if (!trouble.keepsQuorum()) {
-            timeToWrite(trouble, cluster.nodes());
-            note(writableAfter, trouble, millis(System.nanoTime() - ended));
+        if (!faultType.keepsQuorum()) {
+            timeToWrite(faultType, cluster.nodes());
+            recordTime(writableAfter, faultType, millis(System.nanoTime() - endNanos));
         }
-        if (trouble.effect() == Effect.MAY_EXIT) {
-            awaitWell(trouble, victims);
+        if (faultType.effect() == Effect.MAY_EXIT) {
+            awaitRecovery(faultType, victims);
         }
         awaitResponding(cluster.nodes());
-        discovery.expect("the end of " + trouble + " " + victims, List.of(), List.of());
-        awaitWell(trouble, victims);
+        discovery.expect("the end of " + faultType + " " + victims, List.of(), List.of());
+        awaitRecovery(faultType, victims);
         discovery.awaitConvergence();
-        note(healedAfter, trouble, millis(System.nanoTime() - ended));
-        weather.calm();
+        recordTime(recoveredAfter, faultType, millis(System.nanoTime() - endNanos));
+        activeFaults.clear();
     }
 
     /**
      * Keeps the fault active and measures its effects. Half of the faults that do not target
      * discovery end at a random time, possibly before they have been detected.
      */
-    private void hold(Fault trouble, List<Node> victims) {
-        long began = System.nanoTime();
+    private void holdFault(Fault faultType, List<Node> victims) {
+        long startNanos = System.nanoTime();
         Duration duration =
-                trouble.targetsDiscovery()
+                faultType.targetsDiscovery()
                         ? durations.discoveryFault()
-                        : SHORTEST.plusMillis(random.nextLong(durations.maxRandom().toMillis()));
-        boolean untilConverged = trouble.targetsDiscovery() || random.nextBoolean();
+                        : MIN_FAULT_DURATION.plusMillis(
+                                random.nextLong(durations.maxRandom().toMillis()));
+        boolean untilConverged = faultType.targetsDiscovery() || random.nextBoolean();
 
-        discovery.stopInstance(any(cluster.nodes()));
-        if (trouble.keepsQuorum()) {
+        discovery.stopInstance(randomNode(cluster.nodes()));
+        if (faultType.keepsQuorum()) {
             discovery.expect(
-                    trouble + " " + victims,
-                    trouble.effect() == Effect.DISCONNECTED ? victims : List.of(),
-                    trouble.effect() == Effect.MAY_EXIT ? victims : List.of());
-            List<Node> writers = trouble == Fault.WRONG_CLOCKS ? cluster.nodes() : others(victims);
-            note(writableAfter, trouble, millis(timeToWrite(trouble, writers)));
+                    faultType + " " + victims,
+                    faultType.effect() == Effect.DISCONNECTED ? victims : List.of(),
+                    faultType.effect() == Effect.MAY_EXIT ? victims : List.of());
+            List<Node> writers =
+                    faultType == Fault.WRONG_CLOCKS ? cluster.nodes() : others(victims);
+            recordTime(writableAfter, faultType, millis(timeToWrite(faultType, writers)));
             if (untilConverged) {
-                note(convergedAfter, trouble, discovery.awaitConvergence().toMillis());
+                recordTime(convergedAfter, faultType, discovery.awaitConvergence().toMillis());
             }
         }
-        keepFaultFor(duration.minusNanos(System.nanoTime() - began));
+        keepFaultFor(duration.minusNanos(System.nanoTime() - startNanos));
 
         List<Node> exited = new ArrayList<>(cluster.unexpectedlyExitedNodes());
-        if (trouble == Fault.FULL_DISK || trouble == Fault.CRASH_LOOP) {
+        if (faultType == Fault.FULL_DISK || faultType == Fault.CRASH_LOOP) {
             exited.removeAll(victims);
         }
         if (!exited.isEmpty()) {
-            violations.add(exited + " exited during " + trouble);
+            violations.add(exited + " exited during " + faultType);
         }
     }
 
@@ -179,8 +181,8 @@ final class Nemesis {
     }
 
     /** Returns the nodes that may be marked as failed during the fault. */
-    private List<Node> affectedNodes(Fault trouble, List<Node> victims) {
-        return switch (trouble) {
+    private List<Node> affectedNodes(Fault faultType, List<Node> victims) {
+        return switch (faultType) {
             case WRONG_CLOCKS -> List.of();
             case POWER_CUT_ONE_STAYS_OFF -> cluster.nodes();
             case OLD_SERVERS_RETURN -> cluster.servers();
@@ -188,15 +190,15 @@ final class Nemesis {
         };
     }
 
-    private List<Node> victims(Fault trouble) {
+    private List<Node> victims(Fault faultType) {
         Node leader = cluster.awaitLeader();
         List<Node> followers = new ArrayList<>(cluster.servers());
         followers.remove(leader);
-        Node follower = any(followers);
-        return switch (trouble) {
+        Node follower = randomNode(followers);
+        return switch (faultType) {
             case KILL_LEADER, FREEZE_LEADER, CUT_OFF_LEADER, HUNG_LEADER_DISK -> List.of(leader);
             case KILL_FOLLOWER, HUNG_FOLLOWER_DISK -> List.of(follower);
-            case KILL_CLIENT, HUNG_CLIENT_DISK -> List.of(any(cluster.clients()));
+            case KILL_CLIENT, HUNG_CLIENT_DISK -> List.of(randomNode(cluster.clients()));
             case FREEZE_ANY,
                     DEAF,
                     MUTE,
@@ -204,9 +206,9 @@ final class Nemesis {
                     CRASH_LOOP,
                     POWER_CUT_ONE_STAYS_OFF,
                     REUSED_ADDRESS ->
-                    List.of(any(cluster.nodes()));
-            case FULL_DISK, DELAY -> List.of(any(cluster.servers()));
-            case CUT_OFF_FOLLOWER_AND_CLIENT -> List.of(follower, any(cluster.clients()));
+                    List.of(randomNode(cluster.nodes()));
+            case FULL_DISK, DELAY -> List.of(randomNode(cluster.servers()));
+            case CUT_OFF_FOLLOWER_AND_CLIENT -> List.of(follower, randomNode(cluster.clients()));
             case ONE_WAY -> shuffled(List.of(leader, follower));
             case RESTART_WITHOUT_QUORUM -> shuffled(cluster.servers());
             case STRAY_SERVER, OLD_SERVERS_RETURN -> shuffled(cluster.servers()).subList(0, 2);
@@ -217,9 +219,9 @@ final class Nemesis {
         };
     }
 
-    private ActiveFault inject(Fault trouble, List<Node> victims) {
+    private ActiveFault inject(Fault faultType, List<Node> victims) {
         ActiveFault restart = () -> victims.forEach(Node::spawn);
-        return switch (trouble) {
+        return switch (faultType) {
             case KILL_LEADER, KILL_FOLLOWER, KILL_CLIENT, KILL_ALL -> {
                 cluster.kill(victims);
                 yield restart;
@@ -245,12 +247,12 @@ final class Nemesis {
             case ONE_WAY -> networkFault(() -> cluster.cut(victims.getFirst(), victims.getLast()));
             case LOSS -> networkFault(() -> cluster.loseEverywhere(20));
             case DELAY -> {
-                Duration delay = Duration.ofMillis(random.nextLong(20, LONGEST_DELAY_MILLIS));
+                Duration delay = Duration.ofMillis(random.nextLong(20, MAX_DELAY_MILLIS));
                 yield networkFault(() -> cluster.delay(victims.getFirst(), delay));
             }
             case FULL_DISK -> {
                 victims.forEach(Node::fillDisk);
-                writeMuch(victims);
+                writeLargeValues(victims);
                 yield () -> victims.forEach(Node::freeDisk);
             }
             case WRONG_CLOCKS -> {
@@ -312,7 +314,7 @@ final class Nemesis {
 
     private ActiveFault restartWithoutQuorum(Node restarted, List<Node> lost) {
         cluster.kill(lost);
-        keepFaultFor(OUTAGE);
+        keepFaultFor(OUTAGE_DURATION);
         restarted.kill();
         restarted.spawn();
         awaitResponding(List.of(restarted));
@@ -323,7 +325,7 @@ final class Nemesis {
     private void reuseAddress(Node victim) {
         victim.kill();
         if (random.nextBoolean()) {
-            keepFaultFor(OUTAGE);
+            keepFaultFor(OUTAGE_DURATION);
         }
         if (random.nextBoolean()) {
             otherClusters.startServer(victim.address());
@@ -355,7 +357,7 @@ final class Nemesis {
             otherClusters.stop();
             for (Node server : lost) {
                 server.wipe();
-                acknowledged.forgetServicesOf(server.client().agent());
+                durability.forgetServicesOf(server.client().agent());
                 server.spawn();
             }
             awaitVoters();
@@ -364,11 +366,14 @@ final class Nemesis {
 
     private void awaitVoters() {
         Awaitility.await("all servers are voters")
-                .atMost(HEALED)
+                .atMost(RECOVERY_TIMEOUT)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .until(() -> {
                     String peers =
-                            cluster.awaitLeader().client().get("/v1/status/peers", PATIENCE).text();
+                            cluster.awaitLeader()
+                                    .client()
+                                    .get("/v1/status/peers", REQUEST_TIMEOUT)
+                                    .text();
                     return cluster.servers().stream()
                             .allMatch(server -> peers.contains(server.address() + ":"));
                 });
@@ -378,12 +383,14 @@ final class Nemesis {
      * Writes large values through an unaffected node. RocksDB preallocates disk space, so only a
      * large amount of data makes it notice a full disk.
      */
-    private void writeMuch(List<Node> victims) {
-        Node well = any(others(victims));
+    private void writeLargeValues(List<Node> victims) {
+        Node healthyNode = randomNode(others(victims));
         for (int i = 0; i < LARGE_VALUES; i++) {
             try {
-                well.client().put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], PATIENCE);
-            } catch (IOException unanswered) {
+                healthyNode
+                        .client()
+                        .put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], REQUEST_TIMEOUT);
+            } catch (IOException e) {
                 // The victim may have been the leader.
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -404,7 +411,7 @@ final class Nemesis {
         return copy;
     }
 
-    private Node any(List<Node> nodes) {
+    private Node randomNode(List<Node> nodes) {
         return nodes.get(random.nextInt(nodes.size()));
     }
 
@@ -412,38 +419,40 @@ final class Nemesis {
      * Returns the nanoseconds until one of these agents acknowledges a new write. Attempts run
      * concurrently, so one that hangs does not delay the others.
      */
-    private long timeToWrite(Fault trouble, List<Node> agents) {
-        long began = System.nanoTime();
+    private long timeToWrite(Fault faultType, List<Node> agents) {
+        long startNanos = System.nanoTime();
         var written = new CountDownLatch(1);
-        Duration limit = trouble.keepsQuorum() ? WRITABLE : WRITABLE_AGAIN;
-        while (System.nanoTime() - began < limit.toNanos()) {
+        Duration limit = faultType.keepsQuorum() ? WRITE_TIMEOUT : WRITE_TIMEOUT_AFTER_QUORUM_LOSS;
+        while (System.nanoTime() - startNanos < limit.toNanos()) {
             // The number of attempts varies, so it must not consume the seeded random numbers.
             Node node = agents.get(ThreadLocalRandom.current().nextInt(agents.size()));
-            String key = "/v1/kv/pulse/" + tries.incrementAndGet();
+            String key = "/v1/kv/pulse/" + probeCount.incrementAndGet();
             Thread.ofVirtual()
                     .name("pulse")
                     .start(() -> {
                         try {
-                            if (node.client().put(key, "x".getBytes(UTF_8), PATIENCE).isOk()) {
-                                pulse = key;
+                            if (node.client()
+                                    .put(key, "x".getBytes(UTF_8), REQUEST_TIMEOUT)
+                                    .isOk()) {
+                                lastProbeKey = key;
                                 written.countDown();
                             }
-                        } catch (IOException notYet) {
+                        } catch (IOException e) {
                             // A later attempt may succeed.
                         } catch (InterruptedException e) {
                             Thread.currentThread().interrupt();
                         }
                     });
             try {
-                if (written.await(TRY.toMillis(), TimeUnit.MILLISECONDS)) {
-                    return System.nanoTime() - began;
+                if (written.await(PROBE_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
+                    return System.nanoTime() - startNanos;
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IllegalStateException("interrupted", e);
             }
         }
-        violations.add("no write succeeded within " + limit + " during " + trouble);
+        violations.add("no write succeeded within " + limit + " during " + faultType);
         return limit.toNanos();
     }
 
@@ -452,28 +461,30 @@ final class Nemesis {
         for (Node node : nodes) {
             Awaitility.await(node + " responds")
                     .pollDelay(Duration.ZERO)
-                    .atMost(HEALED)
+                    .atMost(RECOVERY_TIMEOUT)
                     .failFast(node + " exited", () -> !node.agent().isAlive())
                     .until(node::isResponding);
         }
     }
 
     /** Waits until all agents are ready, caught up, and alive in gossip and in the catalog. */
-    private void awaitWell(Fault trouble, List<Node> victims) {
-        Awaitility.await("recovery from " + trouble + " " + victims)
+    private void awaitRecovery(Fault faultType, List<Node> victims) {
+        Awaitility.await("recovery from " + faultType + " " + victims)
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(50))
-                .atMost(HEALED)
+                .atMost(RECOVERY_TIMEOUT)
                 .untilAsserted(() -> {
-                    if (trouble == Fault.FULL_DISK) {
-                        restartEnded();
+                    if (faultType == Fault.FULL_DISK) {
+                        restartExitedAgents();
                     }
                     assertThat(cluster.allKnowAll()).as("all members are alive in gossip").isTrue();
-                    assertThat(deaths.dead()).as("failed nodes in the catalog").isEmpty();
+                    assertThat(failureChecker.failedNodes())
+                            .as("failed nodes in the catalog")
+                            .isEmpty();
                     for (Node node : cluster.nodes()) {
                         assertThat(node.agent().isReady()).as("%s is ready", node).isTrue();
                         assertThat(hasCaughtUp(node))
-                                .as("%s has replicated %s", node, pulse)
+                                .as("%s has replicated %s", node, lastProbeKey)
                                 .isTrue();
                     }
                 });
@@ -485,8 +496,8 @@ final class Nemesis {
      */
     private boolean hasCaughtUp(Node node) {
         try {
-            return node.client().get(pulse + "?stale", PATIENCE).isOk();
-        } catch (IOException notYet) {
+            return node.client().get(lastProbeKey + "?stale", REQUEST_TIMEOUT).isOk();
+        } catch (IOException e) {
             return false;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -499,15 +510,16 @@ final class Nemesis {
      * write. This can happen after space has been freed, because RocksDB reports the failure to the
      * next writer.
      */
-    private void restartEnded() {
+    private void restartExitedAgents() {
         for (Node node : cluster.unexpectedlyExitedNodes()) {
             System.out.println(node + " has exited and is being restarted");
             node.spawn();
         }
     }
 
-    private static void note(Map<Fault, List<Long>> figures, Fault trouble, long millis) {
-        figures.computeIfAbsent(trouble, first -> new ArrayList<>()).add(millis);
+    private static void recordTime(
+            Map<Fault, List<Long>> timesByFault, Fault faultType, long millis) {
+        timesByFault.computeIfAbsent(faultType, first -> new ArrayList<>()).add(millis);
     }
 
     private static long millis(long nanos) {
@@ -523,26 +535,28 @@ final class Nemesis {
      * Returns one line per fault type with the number of injections and the median and maximum of
      * each measured delay.
      */
-    String figures() {
+    String summary() {
         var lines = new StringBuilder();
-        healedAfter.forEach((trouble, healed) ->
+        recoveredAfter.forEach((faultType, recoveryTimes) ->
                 lines.append(
                         "%-28s %3d times, ms (worst): writable after %s, discovery converged after %s, recovered after %s%n"
                                 .formatted(
-                                        trouble,
-                                        healed.size(),
-                                        median(writableAfter.getOrDefault(trouble, List.of())),
-                                        median(convergedAfter.getOrDefault(trouble, List.of())),
-                                        median(healed))));
+                                        faultType,
+                                        recoveryTimes.size(),
+                                        formatMedianAndMax(
+                                                writableAfter.getOrDefault(faultType, List.of())),
+                                        formatMedianAndMax(
+                                                convergedAfter.getOrDefault(faultType, List.of())),
+                                        formatMedianAndMax(recoveryTimes))));
         return lines.toString();
     }
 
-    private static String median(List<Long> figures) {
-        return figures.isEmpty()
+    private static String formatMedianAndMax(List<Long> millis) {
+        return millis.isEmpty()
                 ? "-"
                 : "%d (%d)"
                         .formatted(
-                                figures.stream().sorted().toList().get(figures.size() / 2),
-                                Collections.max(figures));
+                                millis.stream().sorted().toList().get(millis.size() / 2),
+                                Collections.max(millis));
     }
 }

@@ -31,8 +31,8 @@ record Operation(Action action, long called, long returned) {
 
     /** The outcome of a check-and-set. */
     enum Outcome {
-        DONE,
-        REFUSED,
+        APPLIED,
+        REJECTED,
         UNKNOWN
     }
 }

@@ -12,7 +12,8 @@ import registry.it.Node;
 
 /**
  * Starts agents of other clusters as guests on the network of the cluster under test. Each guest
- * registers {@link Discovery#FOREIGN_SERVICE}, unless it is a former server of that cluster.
+ * registers {@link DiscoveryWorkload#FOREIGN_SERVICE}, unless it is a former server of that
+ * cluster.
  */
 final class OtherClusters {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -85,7 +86,7 @@ final class OtherClusters {
 
     private Node prepare(String address, Map<String, Object> settings) {
         var config = new HashMap<>(settings);
-        config.put("service", Discovery.FOREIGN_SERVICE);
+        config.put("service", DiscoveryWorkload.FOREIGN_SERVICE);
         Node guest = cluster.prepareGuest("guest-" + ++guestCount, address, config);
         guests.add(guest);
         return guest;

@@ -24,7 +24,7 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class ReconciliationIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private Cluster cluster;
@@ -32,76 +32,76 @@ final class ReconciliationIT {
     private Node c2;
 
     @BeforeEach
-    void whole() {
-        cluster = SharedCluster.whole();
+    void setUp() {
+        cluster = SharedCluster.healthy();
         c1 = cluster.node("c1");
         c2 = cluster.node("c2");
     }
 
-    private static JsonNode json(Node node, String path) throws Exception {
-        Response answer = node.client().get(path, PATIENCE);
-        assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
-        return JSON.readTree(answer.body());
+    private static JsonNode getJson(Node node, String path) throws Exception {
+        Response response = node.client().get(path, TIMEOUT);
+        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
+        return JSON.readTree(response.body());
     }
 
     private static void put(Node node, String path, String body) throws Exception {
-        Response answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
-        assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
+        Response response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
     }
 
-    private static long millisUntil(Duration limit, ThrowingRunnable asserted) {
-        long began = System.nanoTime();
+    private static long millisUntil(Duration timeout, ThrowingRunnable assertion) {
+        long startNanos = System.nanoTime();
         await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(10))
-                .atMost(limit)
+                .atMost(timeout)
                 .ignoreExceptions()
-                .untilAsserted(asserted);
-        return Duration.ofNanos(System.nanoTime() - began).toMillis();
+                .untilAsserted(assertion);
+        return Duration.ofNanos(System.nanoTime() - startNanos).toMillis();
     }
 
     @Test
-    void whatIsRemovedBehindAnAgentsBackComesBack() throws Exception {
+    void agentRestoresEntriesDeregisteredThroughCatalog() throws Exception {
         put(
                 c1,
                 "/v1/agent/service/register",
                 "{\"Name\":\"kept\",\"Check\":{\"CheckID\":\"kept-ttl\",\"TTL\":\"600s\",\"Status\":\"passing\"}}");
-        millisUntil(PATIENCE, this::isWhole);
-        for (String removed :
+        millisUntil(TIMEOUT, this::assertFullyRegistered);
+        for (String deregistration :
                 List.of(
                         "{\"Node\":\"c1\",\"ServiceID\":\"kept\"}",
                         "{\"Node\":\"c1\",\"CheckID\":\"kept-ttl\"}",
                         "{\"Node\":\"c1\",\"CheckID\":\"serfHealth\"}",
                         "{\"Node\":\"c1\"}")) {
-            put(c2, "/v1/catalog/deregister", removed);
+            put(c2, "/v1/catalog/deregister", deregistration);
             // The agent watches its own node in the catalog. Without that watch, the repair could
             // take up to a minute.
-            long back = millisUntil(Duration.ofSeconds(30), this::isWhole);
+            long restoreMillis = millisUntil(Duration.ofSeconds(30), this::assertFullyRegistered);
             System.out.printf(
                     "%s deregistered through the catalog API: restored after %d ms%n",
-                    removed, back);
+                    deregistration, restoreMillis);
         }
         put(c1, "/v1/agent/service/deregister/kept", "");
     }
 
-    private void isWhole() throws Exception {
-        JsonNode passing = json(c2, "/v1/health/service/kept?passing");
+    private void assertFullyRegistered() throws Exception {
+        JsonNode passing = getJson(c2, "/v1/health/service/kept?passing");
         assertThat(passing).hasSize(1);
         assertThat(passing.get(0).get("Checks")).hasSize(2);
     }
 
     /** Also verifies that agents acknowledge registrations while no server is running. */
     @Test
-    void anAcknowledgedRegistrationOutlivesTheCrashOfAll() throws Exception {
-        register("sworn-1");
+    void acknowledgedRegistrationSurvivesCrashOfAllNodes() throws Exception {
+        registerOnBothClients("sworn-1");
         cluster.kill(cluster.servers());
-        register("sworn-2");
+        registerOnBothClients("sworn-2");
         cluster.kill(cluster.clients());
         cluster.restart(cluster.nodes());
-        long there =
+        long restoreMillis =
                 millisUntil(
                         Duration.ofSeconds(60),
                         () ->
-                                assertThat(json(c2, "/v1/catalog/service/sworn"))
+                                assertThat(getJson(c2, "/v1/catalog/service/sworn"))
                                         .extracting(row ->
                                                 row.get("Node").asText()
                                                         + " "
@@ -114,14 +114,14 @@ final class ReconciliationIT {
         System.out.printf(
                 "restart of all nodes: registrations were in the catalog %d ms after "
                         + "the agents were ready%n",
-                there);
+                restoreMillis);
         for (Node node : cluster.clients()) {
             put(node, "/v1/agent/service/deregister/sworn-1", "");
             put(node, "/v1/agent/service/deregister/sworn-2", "");
         }
     }
 
-    private void register(String id) throws Exception {
+    private void registerOnBothClients(String id) throws Exception {
         String body = "{\"Name\":\"sworn\",\"ID\":\"" + id + "\"}";
         try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
             var other =

@@ -19,25 +19,25 @@ import registry.it.ProcessStats;
  * Samples the memory, open files, threads and disk usage of processes over time to detect leaks.
  */
 final class ResourceUsage {
-    private final long begin = System.nanoTime();
-    private final Map<String, Watched> processes = new LinkedHashMap<>();
+    private final long startNanos = System.nanoTime();
+    private final Map<String, MonitoredProcess> processes = new LinkedHashMap<>();
 
     /** The samples of one process, each with a value for every {@link Metric}. */
-    private record Watched(long pid, Path data, List<long[]> samples) {}
+    private record MonitoredProcess(long pid, Path dataDir, List<long[]> samples) {}
 
     /** A measured resource and the absolute growth that is tolerated. */
-    private enum Figure {
+    private enum Metric {
         MEMORY("memory (MB)", 12),
         FILES("open files", 15),
         THREADS("threads", 8),
         DISK("disk (MB)", 40);
 
         private final String title;
-        private final long tolerated;
+        private final long toleratedGrowth;
 
-        Figure(String title, long tolerated) {
+        Metric(String title, long toleratedGrowth) {
             this.title = title;
-            this.tolerated = tolerated;
+            this.toleratedGrowth = toleratedGrowth;
         }
     }
 
@@ -46,24 +46,24 @@ final class ResourceUsage {
      *
      * @param dataDir the directory whose total size counts as the disk usage of the process
      */
-    void watch(String name, long pid, Path data) {
-        processes.put(name, new Watched(pid, data, new ArrayList<>()));
+    void watch(String name, long pid, Path dataDir) {
+        processes.put(name, new MonitoredProcess(pid, dataDir, new ArrayList<>()));
     }
 
-    Duration length() {
-        return Duration.ofNanos(System.nanoTime() - begin);
+    Duration elapsed() {
+        return Duration.ofNanos(System.nanoTime() - startNanos);
     }
 
     /** Adds a sample of each process. */
-    synchronized void take() {
-        for (Watched process : processes.values()) {
+    synchronized void takeSample() {
+        for (MonitoredProcess process : processes.values()) {
             Path proc = Path.of("/proc", Long.toString(process.pid));
             process.samples.add(
                     new long[] {
                         ProcessStats.of(process.pid).residentBytes() >> 20,
-                        files(proc.resolve("fd")).size(),
-                        files(proc.resolve("task")).size(),
-                        bytes(process.data) >> 20
+                        listFiles(proc.resolve("fd")).size(),
+                        listFiles(proc.resolve("task")).size(),
+                        directorySize(process.dataDir) >> 20
                     });
         }
     }
@@ -73,25 +73,25 @@ final class ResourceUsage {
      * in the second third by more than the tolerance and by more than 10%. The first third is
      * ignored because caches and pools are still filling.
      */
-    synchronized List<String> risen() {
-        var risen = new ArrayList<String>();
+    synchronized List<String> suspectedLeaks() {
+        var leaks = new ArrayList<String>();
         processes.forEach((name, process) -> {
             int third = process.samples.size() / 3;
-            for (Figure figure : Figure.values()) {
-                long before = most(process.samples.subList(third, 2 * third), figure);
-                long after = most(process.samples.subList(2 * third, 3 * third), figure);
-                if (after > before + Math.max(figure.tolerated, before / 10)) {
-                    risen.add(
+            for (Metric metric : Metric.values()) {
+                long before = peak(process.samples.subList(third, 2 * third), metric);
+                long after = peak(process.samples.subList(2 * third, 3 * third), metric);
+                if (after > before + Math.max(metric.toleratedGrowth, before / 10)) {
+                    leaks.add(
                             "%s of %s grew from %d to %d"
-                                    .formatted(figure.title, name, before, after));
+                                    .formatted(metric.title, name, before, after));
                 }
             }
         });
-        return risen;
+        return leaks;
     }
 
-    private static long most(List<long[]> samples, Figure figure) {
-        return samples.stream().mapToLong(sample -> sample[figure.ordinal()]).max().orElse(0);
+    private static long peak(List<long[]> samples, Metric metric) {
+        return samples.stream().mapToLong(sample -> sample[metric.ordinal()]).max().orElse(0);
     }
 
     /** Writes all samples as comma-separated values. */
@@ -114,8 +114,8 @@ final class ResourceUsage {
         Files.write(file, rows);
     }
 
-    private static List<Path> files(Path folder) {
-        try (Stream<Path> files = Files.list(folder)) {
+    private static List<Path> listFiles(Path directory) {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.toList();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -123,14 +123,14 @@ final class ResourceUsage {
     }
 
     /** Returns the total size of the files under a directory, or 0 if it does not exist. */
-    private static long bytes(Path folder) {
-        if (!Files.isDirectory(folder)) {
+    private static long directorySize(Path directory) {
+        if (!Files.isDirectory(directory)) {
             return 0;
         }
         long sum = 0;
-        for (Path file : files(folder)) {
+        for (Path file : listFiles(directory)) {
             try {
-                sum += Files.isDirectory(file) ? bytes(file) : Files.size(file);
+                sum += Files.isDirectory(file) ? directorySize(file) : Files.size(file);
             } catch (NoSuchFileException e) {
                 // The file was deleted after the directory was listed.
             } catch (IOException e) {

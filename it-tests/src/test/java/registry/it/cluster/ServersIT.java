@@ -33,8 +33,8 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class ServersIT {
-    private static final Duration ASK = Duration.ofSeconds(1);
-    private static final Duration LONG = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private static Cluster cluster;
@@ -50,126 +50,129 @@ final class ServersIT {
     }
 
     @AfterEach
-    void threeAreWell() {
-        await().atMost(LONG)
+    void awaitThreeHealthyVoters() {
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(founders())
-                                .allMatch(node -> voters(node).equals(addresses(founders())))
-                                .allMatch(ServersIT::reads));
+                        assertThat(initialServers())
+                                .allMatch(node -> voters(node).equals(addresses(initialServers())))
+                                .allMatch(ServersIT::canRead));
     }
 
     @Test
-    void aLeaderThatLeavesIsGoneFromVotersAndCatalogue() {
+    void removesLeavingLeaderFromVotersAndCatalog() {
         Node leaving = cluster.awaitLeader();
-        Node other = without(leaving).getLast();
+        Node other = initialServersExcept(leaving).getLast();
         cluster.awaitMembers(3);
-        var left = CompletableFuture.supplyAsync(() -> leave(leaving));
+        var leaveStatus = CompletableFuture.supplyAsync(() -> leave(leaving));
         await().pollInterval(Duration.ofMillis(10))
-                .atMost(LONG)
-                .until(() -> !text(other, "/v1/catalog/nodes").contains(quoted(leaving)));
-        untilWritten(without(leaving));
-        assertThat(left.join()).isEqualTo(200);
-        assertThat(leaving.agent().awaitExit(LONG)).isZero();
-        assertThat(voters(other)).isEqualTo(addresses(without(leaving)));
+                .atMost(TIMEOUT)
+                .until(() -> !getBody(other, "/v1/catalog/nodes").contains(nodeJsonField(leaving)));
+        awaitWrite(initialServersExcept(leaving));
+        assertThat(leaveStatus.join()).isEqualTo(200);
+        assertThat(leaving.agent().awaitExit(TIMEOUT)).isZero();
+        assertThat(voters(other)).isEqualTo(addresses(initialServersExcept(leaving)));
         leaving.restart();
-        awaitVoters(founders());
+        awaitVoters(initialServers());
     }
 
     @Test
-    void aWipedServerComesBackAsSomebodyElse() {
+    void wipedServerRejoinsWithNewRaftId() {
         Node leader = cluster.awaitLeader();
-        Node wiped = without(leader).getFirst();
-        untilWritten(founders());
+        Node wiped = initialServersExcept(leader).getFirst();
+        awaitWrite(initialServers());
         String before = raftId(wiped);
         wiped.kill();
         wiped.wipe();
         // With this setting, the wiped server could bootstrap a separate cluster.
         wiped.agent().reconfigure("bootstrap_expect", 1);
         wiped.restart();
-        await().atMost(LONG).until(() -> voters(leader).equals(addresses(founders())));
-        await().atMost(LONG).until(() -> voters(wiped).equals(addresses(founders())));
+        await().atMost(TIMEOUT).until(() -> voters(leader).equals(addresses(initialServers())));
+        await().atMost(TIMEOUT).until(() -> voters(wiped).equals(addresses(initialServers())));
         assertThat(raftId(wiped)).isNotEqualTo(before);
         assertThat(clusterId(wiped)).isEqualTo(clusterId(leader));
-        await().atMost(LONG).until(() -> !text(wiped, "/v1/kv/servers?stale").isEmpty());
+        await().atMost(TIMEOUT).until(() -> !getBody(wiped, "/v1/kv/servers?stale").isEmpty());
     }
 
     @Test
-    void theLastServerGoesOnWhenTheOthersAreLostForGood() throws IOException {
-        Node left = cluster.awaitLeader();
-        await().atMost(LONG).until(() -> writes(left, "/v1/kv/kept", "all along"));
-        String before = clusterId(left);
-        cluster.kill(founders());
-        without(left).forEach(Node::wipe);
-        Path raft = Files.createDirectories(left.agent().dataDir().resolve("raft"));
+    void recoversLastServerWithPeersJson() throws IOException {
+        Node survivor = cluster.awaitLeader();
+        await().atMost(TIMEOUT).until(() -> tryWrite(survivor, "/v1/kv/kept", "all along"));
+        String before = clusterId(survivor);
+        cluster.kill(initialServers());
+        initialServersExcept(survivor).forEach(Node::wipe);
+        Path raft = Files.createDirectories(survivor.agent().dataDir().resolve("raft"));
         Files.writeString(
                 raft.resolve("peers.json"),
-                "[{\"address\": \"%s:8300\", \"non_voter\": false}]".formatted(left.address()));
-        left.restart();
-        untilWritten(List.of(left));
-        assertThat(text(left, "/v1/kv/kept?raw&consistent")).isEqualTo("all along");
-        assertThat(clusterId(left)).isNotEqualTo(before);
+                "[{\"address\": \"%s:8300\", \"non_voter\": false}]".formatted(survivor.address()));
+        survivor.restart();
+        awaitWrite(List.of(survivor));
+        assertThat(getBody(survivor, "/v1/kv/kept?raw&consistent")).isEqualTo("all along");
+        assertThat(clusterId(survivor)).isNotEqualTo(before);
         assertThat(raft.resolve("peers.json")).doesNotExist();
-        cluster.restart(without(left));
-        awaitVoters(founders());
-        assertThat(text(without(left).getFirst(), "/v1/kv/kept?raw")).isEqualTo("all along");
+        cluster.restart(initialServersExcept(survivor));
+        awaitVoters(initialServers());
+        assertThat(getBody(initialServersExcept(survivor).getFirst(), "/v1/kv/kept?raw"))
+                .isEqualTo("all along");
     }
 
     @Test
-    void anAddressChanges() {
+    void serverKeepsRaftIdWhenAddressChanges() {
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node leader = cluster.awaitLeader();
-        Node moved = without(leader).getFirst();
+        Node moved = initialServersExcept(leader).getFirst();
         String before = raftId(moved);
         for (String address : List.of("10.42.0.77", moved.address())) {
             run(moved, "ip", "addr", "replace", address + "/24", "dev", "eth0");
             moved.kill();
             moved.agent().reconfigure("bind_addr", address);
             moved.restart();
-            await().atMost(LONG).until(() -> voters(leader).contains(address + ":8300"));
+            await().atMost(TIMEOUT).until(() -> voters(leader).contains(address + ":8300"));
             assertThat(voters(leader)).hasSize(3);
-            await().atMost(LONG).until(() -> raftId(moved).equals(before));
+            await().atMost(TIMEOUT).until(() -> raftId(moved).equals(before));
         }
     }
 
     @Test
-    void moreServersComeAndGo() {
-        List<Node> later =
-                cluster.servers().stream().filter(node -> !founders().contains(node)).toList();
-        cluster.restart(later);
+    void growsToFiveServersAndShrinksToThree() {
+        List<Node> addedServers =
+                cluster.servers().stream()
+                        .filter(node -> !initialServers().contains(node))
+                        .toList();
+        cluster.restart(addedServers);
         awaitVoters(cluster.servers());
         Node leader = cluster.awaitLeader();
-        List<Node> killed = List.of(leader, without(leader).getFirst());
+        List<Node> killed = List.of(leader, initialServersExcept(leader).getFirst());
         cluster.kill(killed);
-        untilWritten(running());
+        awaitWrite(running());
         cluster.restart(killed);
         awaitVoters(cluster.servers());
-        later.forEach(Node::leave);
-        awaitVoters(founders());
+        addedServers.forEach(Node::leave);
+        awaitVoters(initialServers());
     }
 
     @Test
-    void anOperatorSeesAndMovesTheLeader() throws Exception {
+    void operatorCanListPeersTransferLeadershipAndRemovePeer() throws Exception {
         Node leader = cluster.awaitLeader();
-        Node next = without(leader).getFirst();
+        Node next = initialServersExcept(leader).getFirst();
         String list = next.cli("operator", "raft", "list-peers").out();
         assertThat(list.lines()).hasSize(4);
         assertThat(list)
                 .containsPattern(leader.name() + " .*" + leader.address() + ":8300 +leader +true");
-        String id = JSON.readTree(text(next, "/v1/agent/self")).at("/Config/NodeID").asText();
-        await().atMost(LONG)
+        String id = JSON.readTree(getBody(next, "/v1/agent/self")).at("/Config/NodeID").asText();
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> {
                     next.cli("operator", "raft", "transfer-leader", "-id=" + id);
                     assertThat(cluster.leader()).contains(next);
                 });
-        await().atMost(LONG)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(text(leader, "/v1/operator/autopilot/health"))
+                        assertThat(getBody(leader, "/v1/operator/autopilot/health"))
                                 .contains("\"FailureTolerance\":1"));
         assertThat(next.cli("operator", "raft", "remove-peer", "-id=" + id).all())
                 .contains("is alive and would be added again");
-        Node dead = without(next).getFirst();
+        Node dead = initialServersExcept(next).getFirst();
         dead.kill();
-        await().atMost(LONG)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(
                                         next.cli(
@@ -179,12 +182,12 @@ final class ServersIT {
                                                         "-address=" + dead.address() + ":8300")
                                                 .exit())
                                 .isZero());
-        assertThat(voters(next)).isEqualTo(addresses(without(dead)));
+        assertThat(voters(next)).isEqualTo(addresses(initialServersExcept(dead)));
         dead.restart();
-        awaitVoters(founders());
+        awaitVoters(initialServers());
     }
 
-    private static List<Node> founders() {
+    private static List<Node> initialServers() {
         return cluster.servers().subList(0, 3);
     }
 
@@ -192,8 +195,8 @@ final class ServersIT {
         return cluster.servers().stream().filter(node -> node.agent().isAlive()).toList();
     }
 
-    private static List<Node> without(Node node) {
-        return founders().stream().filter(other -> other != node).toList();
+    private static List<Node> initialServersExcept(Node node) {
+        return initialServers().stream().filter(other -> other != node).toList();
     }
 
     private static Set<String> addresses(List<Node> nodes) {
@@ -203,7 +206,7 @@ final class ServersIT {
     }
 
     private static void awaitVoters(List<Node> nodes) {
-        await().atMost(LONG)
+        await().atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(20))
                 .untilAsserted(() ->
                         assertThat(nodes)
@@ -218,7 +221,7 @@ final class ServersIT {
     private static Set<String> voters(Node node) {
         try {
             var voters = new TreeSet<String>();
-            JSON.readTree(text(node, "/v1/status/peers"))
+            JSON.readTree(getBody(node, "/v1/status/peers"))
                     .forEach(peer -> voters.add(peer.asText()));
             return voters;
         } catch (IOException e) {
@@ -226,7 +229,7 @@ final class ServersIT {
         }
     }
 
-    private static boolean reads(Node node) {
+    private static boolean canRead(Node node) {
         int status = status(node, "/v1/kv/servers?consistent");
         return status == 200 || status == 404;
     }
@@ -241,27 +244,29 @@ final class ServersIT {
 
     private static String stat(Node node, String name) {
         try {
-            return JSON.readTree(text(node, "/v1/agent/self")).at("/Stats/raft/" + name).asText();
+            return JSON.readTree(getBody(node, "/v1/agent/self"))
+                    .at("/Stats/raft/" + name)
+                    .asText();
         } catch (IOException e) {
             throw new AssertionError(e);
         }
     }
 
-    private static String quoted(Node node) {
+    private static String nodeJsonField(Node node) {
         return "\"Node\":\"" + node.name() + "\"";
     }
 
     private static int status(Node node, String path) {
-        return status(node, "GET", path, ASK);
+        return status(node, "GET", path, REQUEST_TIMEOUT);
     }
 
     private static int leave(Node node) {
-        return status(node, "PUT", "/v1/agent/leave", LONG);
+        return status(node, "PUT", "/v1/agent/leave", TIMEOUT);
     }
 
-    private static int status(Node node, String method, String path, Duration patience) {
+    private static int status(Node node, String method, String path, Duration timeout) {
         try {
-            return node.client().send(method, path, new byte[0], patience).status();
+            return node.client().send(method, path, new byte[0], timeout).status();
         } catch (IOException e) {
             return 0;
         } catch (InterruptedException e) {
@@ -270,10 +275,10 @@ final class ServersIT {
     }
 
     /** Returns the response body, or an empty string if the request fails. */
-    private static String text(Node node, String path) {
+    private static String getBody(Node node, String path) {
         try {
-            var answer = node.client().get(path, ASK);
-            return answer.isOk() ? answer.text() : "";
+            var response = node.client().get(path, REQUEST_TIMEOUT);
+            return response.isOk() ? response.text() : "";
         } catch (IOException e) {
             return "";
         } catch (InterruptedException e) {
@@ -282,21 +287,21 @@ final class ServersIT {
     }
 
     /** Waits until one of the nodes has acknowledged a write. */
-    private static void untilWritten(List<Node> over) {
+    private static void awaitWrite(List<Node> nodes) {
         await().pollInSameThread()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(10))
-                .atMost(LONG)
-                .until(() -> over.stream().anyMatch(ServersIT::writes));
+                .atMost(TIMEOUT)
+                .until(() -> nodes.stream().anyMatch(ServersIT::tryWrite));
     }
 
-    private static boolean writes(Node node) {
-        return writes(node, "/v1/kv/servers", "x");
+    private static boolean tryWrite(Node node) {
+        return tryWrite(node, "/v1/kv/servers", "x");
     }
 
-    private static boolean writes(Node node, String path, String value) {
+    private static boolean tryWrite(Node node, String path, String value) {
         try {
-            return node.client().put(path, value.getBytes(UTF_8), ASK).isOk();
+            return node.client().put(path, value.getBytes(UTF_8), REQUEST_TIMEOUT).isOk();
         } catch (IOException e) {
             return false;
         } catch (InterruptedException e) {
@@ -304,9 +309,9 @@ final class ServersIT {
         }
     }
 
-    private static void run(Node node, String... words) {
+    private static void run(Node node, String... arguments) {
         var command = new ArrayList<>(node.commandPrefix());
-        command.addAll(Arrays.asList(words));
+        command.addAll(Arrays.asList(arguments));
         var result = Launcher.run(command, Map.of("PATH", "/usr/sbin:/sbin:/usr/bin:/bin"), "");
         assertThat(result.exit()).as(result.all()).isZero();
     }

@@ -23,7 +23,7 @@ final class SharedCluster {
      * Returns the cluster, which is started on the first call. Removes network faults, resumes or
      * restarts all nodes, and blocks until all of them are ready and see each other.
      */
-    static synchronized Cluster whole() {
+    static synchronized Cluster healthy() {
         Cluster shared = cluster;
         if (shared == null) {
             shared = Cluster.of(3).clients(2).with("encrypt", KEY).start();

@@ -21,17 +21,17 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class SnapshotInstallIT {
-    private static final Duration SOON = Duration.ofSeconds(60);
-    private static final Duration WAKE_UP = Duration.ofSeconds(15);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(15);
     private static final int VALUE_BYTES = 100_000;
 
     @Test
-    void watchersOnAServerThatGetsASnapshotAreWoken() throws Exception {
+    void wakesBlockingQueriesWhenServerInstallsSnapshot() throws Exception {
         try (Cluster cluster =
                 Cluster.of(3).clients(1).with("raft_snapshot_bytes", 65_536).start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Node leader = cluster.awaitLeader();
-            Node away =
+            Node lagging =
                     cluster.servers().stream()
                             .filter(node -> node != leader)
                             .findFirst()
@@ -41,31 +41,31 @@ final class SnapshotInstallIT {
                     .filter(node -> node != leader)
                     .map(node -> node.client().agent())
                     .forEach(agents::add);
-            var weather = new ActiveFaults();
-            try (var watchers = new Watchers(agents, weather, WAKE_UP)) {
+            var activeFaults = new ActiveFaults();
+            try (var watchers = new WatchWorkload(agents, activeFaults, WAKEUP_TIMEOUT)) {
                 watchers.start();
                 awaitRounds(watchers);
 
-                weather.trouble(List.of(away));
-                cluster.isolate(away);
+                activeFaults.begin(List.of(lagging));
+                cluster.isolate(lagging);
                 fillLog(leader);
                 cluster.heal();
-                await().atMost(SOON).until(() -> loaded(away) > 0);
-                await().atMost(SOON).until(cluster::allKnowAll);
-                weather.calm();
+                await().atMost(TIMEOUT).until(() -> loadedSnapshotCount(lagging) > 0);
+                await().atMost(TIMEOUT).until(cluster::allKnowAll);
+                activeFaults.clear();
                 awaitRounds(watchers);
 
-                weather.trouble(List.of(away));
-                away.kill();
+                activeFaults.begin(List.of(lagging));
+                lagging.kill();
                 fillLog(leader);
-                away.restart();
-                await().atMost(SOON).until(cluster::allKnowAll);
-                weather.calm();
+                lagging.restart();
+                await().atMost(TIMEOUT).until(cluster::allKnowAll);
+                activeFaults.clear();
                 awaitRounds(watchers);
 
                 watchers.stop();
                 assertThat(watchers.violations()).isEmpty();
-                assertThat(Replicas.differences(cluster)).isEmpty();
+                assertThat(ReplicaChecker.differences(cluster)).isEmpty();
                 System.out.printf("snapshot installation: %d watch rounds%n", watchers.rounds());
             }
         }
@@ -77,16 +77,17 @@ final class SnapshotInstallIT {
         for (int i = 0; i < 80; i++) {
             var value = new byte[VALUE_BYTES];
             random.nextBytes(value);
-            assertThat(leader.client().put("/v1/kv/fill/" + i % 10, value, SOON).isOk()).isTrue();
+            assertThat(leader.client().put("/v1/kv/fill/" + i % 10, value, TIMEOUT).isOk())
+                    .isTrue();
         }
     }
 
-    private static long loaded(Node node) {
+    private static long loadedSnapshotCount(Node node) {
         return node.agent().log().lines().filter(line -> line.contains("snapshot loaded")).count();
     }
 
-    private static void awaitRounds(Watchers watchers) {
+    private static void awaitRounds(WatchWorkload watchers) {
         long rounds = watchers.rounds();
-        await().atMost(WAKE_UP.multipliedBy(3)).until(() -> watchers.rounds() > rounds + 2);
+        await().atMost(WAKEUP_TIMEOUT.multipliedBy(3)).until(() -> watchers.rounds() > rounds + 2);
     }
 }

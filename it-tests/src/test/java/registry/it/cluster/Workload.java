@@ -11,9 +11,9 @@ import registry.common.client.RegistryClient;
  * stopped, {@link #violations} reports whether the responses were correct.
  */
 abstract class Workload implements AutoCloseable {
-    private final List<Runnable> callers = new ArrayList<>();
+    private final List<Runnable> workers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
-    private final Duration lastCall;
+    private final Duration stopTimeout;
     private volatile boolean running;
     private volatile String token = "";
 
@@ -23,21 +23,21 @@ abstract class Workload implements AutoCloseable {
      * @param stopTimeout how long {@link #stop} waits for a worker's current request before it
      *     interrupts the worker
      */
-    Workload(Duration lastCall) {
-        this.lastCall = lastCall;
+    Workload(Duration stopTimeout) {
+        this.stopTimeout = stopTimeout;
     }
 
     /** One iteration of a worker's loop. It must handle network errors itself. */
-    interface Call {
-        void on(RegistryClient client) throws InterruptedException;
+    interface Task {
+        void run(RegistryClient client) throws InterruptedException;
     }
 
     /** Adds a worker that repeats {@code task} with a client for the given agent. */
-    final void caller(URI agent, Call call) {
-        callers.add(() -> {
+    final void addWorker(URI agent, Task task) {
+        workers.add(() -> {
             try (var client = new RegistryClient(agent, token)) {
                 while (running) {
-                    call.on(client);
+                    task.run(client);
                 }
             } catch (InterruptedException stopped) {
                 // The workload was stopped.
@@ -50,11 +50,11 @@ abstract class Workload implements AutoCloseable {
      */
     final void start() {
         running = true;
-        callers.forEach(caller -> threads.add(Thread.ofVirtual().name("caller").start(caller)));
+        workers.forEach(worker -> threads.add(Thread.ofVirtual().name("caller").start(worker)));
     }
 
     /** Restarts all workers with the given ACL token. */
-    final void use(String secret) throws InterruptedException {
+    final void useToken(String secret) throws InterruptedException {
         stop();
         token = secret;
         start();
@@ -76,7 +76,7 @@ abstract class Workload implements AutoCloseable {
     final void stop() throws InterruptedException {
         running = false;
         for (Thread thread : threads) {
-            if (!thread.join(lastCall)) {
+            if (!thread.join(stopTimeout)) {
                 thread.interrupt();
                 thread.join();
             }

@@ -37,7 +37,7 @@ final class WriteOutcomes extends Workload {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final URI reader;
-    private final AtomicLong numbers = new AtomicLong();
+    private final AtomicLong sequence = new AtomicLong();
     private final Set<String> acknowledgedKeys = ConcurrentHashMap.newKeySet();
 
     /** The error response to each rejected write, by key or session name. */
@@ -68,10 +68,10 @@ final class WriteOutcomes extends Workload {
         super(TIMEOUT);
         reader = agents.getFirst();
         for (URI agent : agents) {
-            caller(agent, this::sendTransaction);
-            caller(agent, this::createSession);
+            addWorker(agent, this::sendTransaction);
+            addWorker(agent, this::createSession);
         }
-        caller(agents.getLast(), this::cycleGate);
+        addWorker(agents.getLast(), this::cycleGate);
     }
 
     long rejections() {
@@ -79,7 +79,7 @@ final class WriteOutcomes extends Workload {
     }
 
     private void sendTransaction(RegistryClient client) throws InterruptedException {
-        String key = KEY_PREFIX + numbers.incrementAndGet();
+        String key = KEY_PREFIX + sequence.incrementAndGet();
         String transaction =
                 """
                 [{"KV": {"Verb": "check-not-exists", "Key": "gate-closed"}},
@@ -91,7 +91,7 @@ final class WriteOutcomes extends Workload {
     }
 
     private void createSession(RegistryClient client) throws InterruptedException {
-        String name = "session-" + numbers.incrementAndGet();
+        String name = "session-" + sequence.incrementAndGet();
         String session =
                 """
                 {"Name": "%s", "Node": "gate", "NodeChecks": ["open"], "LockDelay": "1ms"}

@@ -77,7 +77,7 @@ final class AclEndpointTest {
         return write("PUT /v1/acl/token", "", token);
     }
 
-    private JsonNode createFor(String lifetime) {
+    private JsonNode createWithTtl(String lifetime) {
         return write("PUT /v1/acl/token", "", Map.of("ExpirationTTL", lifetime));
     }
 
@@ -122,7 +122,7 @@ final class AclEndpointTest {
         return token.path("AccessorID").asText();
     }
 
-    private static void refused(String text, ThrowingCallable call) {
+    private static void assertRejected(String text, ThrowingCallable call) {
         assertThatThrownBy(call).isInstanceOf(ApiException.class).hasMessageStartingWith(text);
     }
 
@@ -131,12 +131,12 @@ final class AclEndpointTest {
         await().until(() ->
                 test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         long before = test.consensus.index();
-        refused("Permission denied: ACL bootstrap no longer allowed", () -> bootstrap(""));
+        assertRejected("Permission denied: ACL bootstrap no longer allowed", () -> bootstrap(""));
         assertThat(test.consensus.index()).isEqualTo(before);
     }
 
     @Test
-    void theResetFileAllowsOneMoreBootstrap() throws IOException {
+    void resetFileAllowsOneMoreBootstrap() throws IOException {
         Path file = dataDir.resolve("acl-bootstrap-reset");
         Files.writeString(file, "4711\n");
         String error = "";
@@ -155,16 +155,22 @@ final class AclEndpointTest {
         assertThat(secret(token)).isEqualTo(chosen);
         assertThat(rules(token)).isEqualTo(CompiledPolicy.ALL);
         assertThat(file).doesNotExist();
-        refused("Permission denied: ", () -> bootstrap(""));
+        assertRejected("Permission denied: ", () -> bootstrap(""));
     }
 
     @Test
-    void tokensHaveTheRulesOfTheirPoliciesRolesAndIdentities() {
+    void combinesRulesOfPoliciesRolesAndIdentities() {
         policy("app", READ_APP);
-        var here = new AclGrants.NodeIdentity("n1", "dc1");
-        var elsewhere = new AclGrants.NodeIdentity("n2", "dc2");
+        var localIdentity = new AclGrants.NodeIdentity("n1", "dc1");
+        var remoteIdentity = new AclGrants.NodeIdentity("n2", "dc2");
         var web = new AclGrants.ServiceIdentity("web", List.of());
-        role("ops", new AclGrants(List.of(), List.of(web), List.of(here, elsewhere), List.of()));
+        role(
+                "ops",
+                new AclGrants(
+                        List.of(),
+                        List.of(web),
+                        List.of(localIdentity, remoteIdentity),
+                        List.of()));
 
         JsonNode token =
                 create(
@@ -192,7 +198,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void expandedTokenHasAllItsPolicies() {
+    void expandedTokenIncludesSyntheticPolicies() {
         var web = new AclGrants.ServiceIdentity("web", List.of());
         JsonNode token =
                 create(token("", new AclGrants(List.of(), List.of(web), List.of(), List.of())));
@@ -208,7 +214,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void deletedPolicyVanishesFromTokensAndItsNewNameShowsInThem() {
+    void tokenLinksReflectPolicyRenameAndDeletion() {
         String id = policy("app", READ_APP).path("ID").asText();
         JsonNode token = create(token("", policies("app")));
         var name = "/Policies/0/Name";
@@ -226,7 +232,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void updateReplacesWhatATokenIsGivenAndKeepsItsSecret() {
+    void updateReplacesGrantsAndKeepsSecret() {
         policy("app", READ_APP);
         JsonNode before = create(token("one", policies("app")));
         var changed = token("two", AclGrants.NONE);
@@ -241,7 +247,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void cloneHasTheSameGrantsUnderANewSecret() {
+    void cloneKeepsGrantsAndGetsNewSecret() {
         policy("app", READ_APP);
         JsonNode deleted = policy("deleted", READ_APP);
         JsonNode source = create(token("one", policies("app", "deleted")));
@@ -256,7 +262,7 @@ final class AclEndpointTest {
 
     @Test
     void expiredTokenIsUnknownAndThenRemoved() {
-        JsonNode token = createFor("1m");
+        JsonNode token = createWithTtl("1m");
         assertThat(token.path("ExpirationTime").asText()).isNotEmpty();
         assertThat(rules(token)).isNotNull();
 
@@ -265,17 +271,17 @@ final class AclEndpointTest {
 
         await().until(() ->
                 !test.text("GET /v1/acl/tokens", "", "token=root").contains(accessor(token)));
-        refused("ACL not found", () -> grant(secret(token)));
+        assertRejected("ACL not found", () -> grant(secret(token)));
     }
 
     @Test
-    void tokenExpiresAtTheTimeThatWasAskedForAndHasAnIndexOfItsOwn() {
+    void keepsRequestedExpirationTimeAndIgnoresRequestedCreateIndex() {
         String time = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS).toString();
-        var wanted =
+        var requested =
                 new AclToken("", "", "", List.of(), AclGrants.NONE, false, time, "", "", 90_000, 0);
 
-        JsonNode token = create(wanted);
-        JsonNode updated = update(token, wanted);
+        JsonNode token = create(requested);
+        JsonNode updated = update(token, requested);
 
         assertThat(token.path("ExpirationTime").asText()).isEqualTo(time);
         assertThat(updated.path("ExpirationTime").asText()).isEqualTo(time);
@@ -284,12 +290,12 @@ final class AclEndpointTest {
     }
 
     @Test
-    void deletesATokenByItsIdInAnyCase() {
+    void deletesTokenByCaseInsensitiveId() {
         JsonNode token = create(token("", AclGrants.NONE));
 
         delete("token", accessor(token).toUpperCase(Locale.ROOT));
 
-        refused("ACL not found", () -> grant(secret(token)));
+        assertRejected("ACL not found", () -> grant(secret(token)));
     }
 
     private String grant(String secret) {
@@ -301,7 +307,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void whoMayNotManageTokensSeesNoSecretAndChangesNothing() {
+    void hidesSecretsAndDeniesWritesWithoutAclWrite() {
         policy("auditor", "acl = \"read\"");
         String auditor = secret(create(token("", policies("auditor"))));
 
@@ -324,16 +330,16 @@ final class AclEndpointTest {
                                 "token=" + auditor))
                 .hasMessageContaining("lacks permission 'acl:write'");
         String create = "PUT /v1/acl/token";
-        refused(
+        assertRejected(
                 "Permission denied: token with AccessorID '",
                 () -> TokenContext.as(auditor, () -> test.write(create, "", Map.of())));
-        refused(
+        assertRejected(
                 "Permission denied: anonymous token lacks permission 'acl:write'",
                 () -> test.write(create, "", Map.of()));
     }
 
     @Test
-    void tokensAreListedByOneThingThatTheyHave() {
+    void filtersTokenListBySingleCriterion() {
         JsonNode policy = policy("p", "");
         JsonNode role = role("r", AclGrants.NONE);
         create(token("with policy", policies("p")));
@@ -360,7 +366,7 @@ final class AclEndpointTest {
     }
 
     @Test
-    void aBuiltinPolicyReadsEverythingAndStaysAsItIs() {
+    void builtinReadOnlyPolicyReadsEverythingAndIsImmutable() {
         String name = "builtin/global-read-only";
         String id = "00000000-0000-0000-0000-000000000002";
         await().until(() -> test.text("GET /v1/acl/policy/", id, "token=root").contains(name));
@@ -372,12 +378,12 @@ final class AclEndpointTest {
                     .isTrue();
             assertThat(rules(reader).allows(Permission.write(resource, "a"))).isFalse();
         }
-        refused("Delete operation not permitted", () -> delete("policy", id));
-        refused("Changing the Rules", () -> policy(id, name, "acl = \"write\""));
+        assertRejected("Delete operation not permitted", () -> delete("policy", id));
+        assertRejected("Changing the Rules", () -> policy(id, name, "acl = \"write\""));
     }
 
     @Test
-    void whatCannotBeIsRefused() {
+    void rejectsInvalidTokenRequests() {
         AclToken reserved =
                 AclTables.newToken(
                         "00000000-0000-0000-0000-000000000009", "", "", AclGrants.NONE, "");
@@ -389,21 +395,21 @@ final class AclEndpointTest {
                         List.of(),
                         List.of());
 
-        refused("Invalid Token: AccessorID: UUIDs with the prefix", () -> create(reserved));
-        refused(
+        assertRejected("Invalid Token: AccessorID: UUIDs with the prefix", () -> create(reserved));
+        assertRejected(
                 "Service identity is missing the service name field on this token",
                 () -> create(token("", nameless)));
-        refused(
+        assertRejected(
                 "Deletion of the request's authorization token is not permitted",
                 () -> delete("token", self));
     }
 
     @Test
-    void onlyTheLeaderSaysWhatATokenMayDo() {
-        var question = List.of(Map.of("Resource", "key", "Access", "read", "Segment", "a"));
+    void authorizeEndpointRequiresLeader() {
+        var checks = List.of(Map.of("Resource", "key", "Access", "read", "Segment", "a"));
         String route = "POST /v1/internal/acl/authorize";
-        assertThat(write(route, "", question).findValuesAsText("Allow")).containsExactly("true");
+        assertThat(write(route, "", checks).findValuesAsText("Allow")).containsExactly("true");
         test.consensus.depose();
-        refused("No cluster leader", () -> write(route, "", question));
+        assertRejected("No cluster leader", () -> write(route, "", checks));
     }
 }

@@ -20,7 +20,7 @@ final class AclOpTest {
      * The encoding must be stable, because servers of different versions apply the same commands.
      */
     @Test
-    void hashesAndRowsAreThoseOfEarlierVersions() {
+    void hashesAndRowsMatchEarlierVersions() {
         var tx = new Tx(State.empty(), 7, 1_000);
         var policy = new AclPolicy("p1", "app", "<d>", "acl = \"read\"", List.of(), "", 0, 0);
         var identities =
@@ -65,13 +65,14 @@ final class AclOpTest {
 
     /** The wall clocks of two datacenters may be hours apart. */
     @Test
-    void copiesLiveAsLongAsTheirTokens() {
-        Instant there = Instant.now().plus(Duration.ofHours(5));
-        String end = there.plusSeconds(90).toString();
+    void replicaLifetimeUsesPrimaryClock() {
+        Instant primaryNow = Instant.now().plus(Duration.ofHours(5));
+        String end = primaryNow.plusSeconds(90).toString();
         var token =
                 new AclToken("a1", "s1", "t", List.of(), AclGrants.NONE, false, end, "", "h", 1, 1);
         var source =
-                new AclReplicationPayload("c", there, true, List.of(), List.of(), List.of(token));
+                new AclReplicationPayload(
+                        "c", primaryNow, true, List.of(), List.of(), List.of(token));
         assertThat(new ReplicatedAclTable.Difference(State.empty(), source).nextCommand().tokens())
                 .extracting(AclOp.CreateToken::lifetimeMillis)
                 .containsExactly(90_000L);

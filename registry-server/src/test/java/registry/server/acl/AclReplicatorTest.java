@@ -34,17 +34,17 @@ final class AclReplicatorTest {
 
     @TempDir private Path primaryDir;
     @TempDir private Path dataDir;
-    private TestServer there;
-    private TestServer here;
-    private Line line;
+    private TestServer primary;
+    private TestServer secondary;
+    private PrimaryLink link;
 
     /** A link to the primary datacenter that a test can cut. */
-    private final class Line extends RetryingServerClient implements Datacenters {
+    private final class PrimaryLink extends RetryingServerClient implements Datacenters {
         private volatile boolean cut;
 
         @Override
         protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
-            return cut ? null : RpcTarget.local(there.server);
+            return cut ? null : RpcTarget.local(primary.server);
         }
 
         @Override
@@ -75,9 +75,9 @@ final class AclReplicatorTest {
 
     @BeforeEach
     void start() {
-        there = server(primaryDir, ROOT);
-        here = server(dataDir, "");
-        line = new Line();
+        primary = server(primaryDir, ROOT);
+        secondary = server(dataDir, "");
+        link = new PrimaryLink();
     }
 
     /** Starts a server and waits until its built-in tokens exist. */
@@ -95,43 +95,44 @@ final class AclReplicatorTest {
 
     @AfterEach
     void stop() {
-        here.close();
-        there.close();
-        line.close();
+        secondary.close();
+        primary.close();
+        link.close();
     }
 
-    private void follow() {
-        here.server.startAclReplication(new PrimaryDatacenter("dc0", line, () -> ROOT));
+    private void startReplication() {
+        secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, () -> ROOT));
     }
 
     private static JsonNode write(
-            TestServer at, String secret, String route, String id, Object body) {
-        return TokenContext.as(secret, () -> at.write(route, id, body));
+            TestServer target, String secret, String route, String id, Object body) {
+        return TokenContext.as(secret, () -> target.write(route, id, body));
     }
 
-    private static String createPolicy(TestServer at, String secret, String name, String rules) {
+    private static String createPolicy(
+            TestServer target, String secret, String name, String rules) {
         var policy = Map.of("Name", name, "Rules", rules);
-        return write(at, secret, "PUT /v1/acl/policy", "", policy).path("ID").asText();
+        return write(target, secret, "PUT /v1/acl/policy", "", policy).path("ID").asText();
     }
 
     private static JsonNode createToken(
-            TestServer at, String secret, String policy, boolean local) {
+            TestServer target, String secret, String policy, boolean local) {
         var policies = List.of(Map.of("Name", policy));
         var token = Map.of("Description", policy, "Policies", policies, "Local", local);
-        return write(at, secret, "PUT /v1/acl/token", "", token);
+        return write(target, secret, "PUT /v1/acl/token", "", token);
     }
 
-    private static void deleteToken(TestServer at, JsonNode token) {
-        write(at, ROOT, "DELETE /v1/acl/token/", token.path("AccessorID").asText(), "");
+    private static void deleteToken(TestServer target, JsonNode token) {
+        write(target, ROOT, "DELETE /v1/acl/token/", token.path("AccessorID").asText(), "");
     }
 
     /** Returns whether the secondary datacenter allows the token to read a key. */
     private boolean mayRead(String secret) {
         try {
             var read = ServerRequest.of(KvEndpoint.GET, "a").withToken(secret);
-            return !here.server.call(read).found();
-        } catch (ApiException refused) {
-            assertThat(refused.kind()).isEqualTo(ApiException.Kind.FORBIDDEN);
+            return !secondary.server.call(read).found();
+        } catch (ApiException denied) {
+            assertThat(denied.kind()).isEqualTo(ApiException.Kind.FORBIDDEN);
             return false;
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
@@ -139,31 +140,31 @@ final class AclReplicatorTest {
     }
 
     private AclReplication status() {
-        JsonNode status = here.write("GET /v1/acl/replication", "", "");
+        JsonNode status = secondary.write("GET /v1/acl/replication", "", "");
         return Json.read(Json.write(status), AclReplication.class);
     }
 
     @Test
-    void tokensOfThePrimaryCountHereAsLongAsTheyExist() {
-        createPolicy(there, ROOT, "app", RULES);
-        JsonNode old = createToken(there, ROOT, "app", false);
-        JsonNode local = createToken(there, ROOT, "app", true);
-        follow();
+    void replicatesCreationAndDeletionOfGlobalTokens() {
+        createPolicy(primary, ROOT, "app", RULES);
+        JsonNode old = createToken(primary, ROOT, "app", false);
+        JsonNode local = createToken(primary, ROOT, "app", true);
+        startReplication();
         await().until(() -> mayRead(old.path("SecretID").asText()));
         assertThat(mayRead(local.path("SecretID").asText())).isFalse();
 
         // A token that is created through the secondary is usable there immediately.
-        JsonNode made = createToken(here, ROOT, "app", false);
-        assertThat(mayRead(made.path("SecretID").asText())).isTrue();
-        deleteToken(there, made);
-        await().until(() -> !mayRead(made.path("SecretID").asText()));
-        assertThatThrownBy(() -> here.write("PUT /v1/acl/bootstrap", "", Map.of()))
+        JsonNode created = createToken(secondary, ROOT, "app", false);
+        assertThat(mayRead(created.path("SecretID").asText())).isTrue();
+        deleteToken(primary, created);
+        await().until(() -> !mayRead(created.path("SecretID").asText()));
+        assertThatThrownBy(() -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of()))
                 .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
     }
 
     @Test
-    void aRefusalNamesTheToken() {
-        here.server.startAclReplication(new PrimaryDatacenter("dc0", line, () -> "made up"));
+    void reportsDeniedReplicationToken() {
+        secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, () -> "made up"));
         await().until(() ->
                 status().lastErrorMessage()
                         .equals(
@@ -172,34 +173,34 @@ final class AclReplicatorTest {
 
     /** In this situation Consul allows everything to the first request with any secret. */
     @Test
-    void whileThePrimaryIsAwayTheCopyDecides() {
-        createPolicy(there, ROOT, "app", RULES);
-        JsonNode known = createToken(there, ROOT, "app", false);
-        follow();
+    void resolvesTokensLocallyWhilePrimaryIsUnreachable() {
+        createPolicy(primary, ROOT, "app", RULES);
+        JsonNode known = createToken(primary, ROOT, "app", false);
+        startReplication();
         await().until(() -> mayRead(known.path("SecretID").asText()));
-        line.cut = true;
+        link.cut = true;
 
         assertThat(mayRead("made up")).isFalse();
         assertThat(mayRead(known.path("SecretID").asText())).isTrue();
-        assertThatThrownBy(() -> createToken(here, ROOT, "app", false))
+        assertThatThrownBy(() -> createToken(secondary, ROOT, "app", false))
                 .hasMessage("failed to forward ACL write to primary datacenter dc0: cut");
-        JsonNode local = createToken(here, ROOT, "app", true);
+        JsonNode local = createToken(secondary, ROOT, "app", true);
         assertThat(mayRead(local.path("SecretID").asText())).isTrue();
-        deleteToken(here, local);
+        deleteToken(secondary, local);
         assertThat(mayRead(local.path("SecretID").asText())).isFalse();
     }
 
     @Test
-    void whatWasMadeHereStaysUntilSomebodyDeletesIt() throws Exception {
-        here.close();
-        here = server(dataDir, "own");
-        String own = createPolicy(here, "own", "app", "");
-        createPolicy(here, "own", "other", RULES);
-        JsonNode mine = createToken(here, "own", "other", false);
-        createPolicy(there, ROOT, "app", RULES);
-        JsonNode token = createToken(there, ROOT, "app", false);
+    void keepsConflictingLocalObjectsUntilDeleted() throws Exception {
+        secondary.close();
+        secondary = server(dataDir, "own");
+        String localPolicyId = createPolicy(secondary, "own", "app", "");
+        createPolicy(secondary, "own", "other", RULES);
+        JsonNode localToken = createToken(secondary, "own", "other", false);
+        createPolicy(primary, ROOT, "app", RULES);
+        JsonNode token = createToken(primary, ROOT, "app", false);
         String secret = token.path("SecretID").asText();
-        follow();
+        startReplication();
 
         await().until(() -> status().conflicts().size() == 2);
         assertThat(status().conflicts())
@@ -207,38 +208,38 @@ final class AclReplicatorTest {
                         "policy \"app\": conflicts with a local object",
                         "token %s \"app\": one of its policies or roles was not replicated"
                                 .formatted(token.path("AccessorID").asText()));
-        assertThat(mayRead(mine.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();
         assertThat(mayRead(secret)).isFalse();
 
-        write(here, "own", "DELETE /v1/acl/policy/", own, "");
-        createPolicy(there, ROOT, "news", "");
+        write(secondary, "own", "DELETE /v1/acl/policy/", localPolicyId, "");
+        createPolicy(primary, ROOT, "news", "");
         await().until(() -> mayRead(secret));
         await().until(() -> status().conflicts().isEmpty());
-        assertThat(mayRead(mine.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();
     }
 
     @Test
-    void aPrimaryWithAnotherHistoryTakesNothingAwayUntilItIsAccepted() throws Exception {
-        createPolicy(there, ROOT, "app", RULES);
-        JsonNode token = createToken(there, ROOT, "app", false);
+    void pausesReplicationFromRebootstrappedPrimaryUntilAccepted() throws Exception {
+        createPolicy(primary, ROOT, "app", RULES);
+        JsonNode token = createToken(primary, ROOT, "app", false);
         String secret = token.path("SecretID").asText();
-        follow();
+        startReplication();
         await().until(() -> mayRead(secret));
 
-        String refusal = "";
+        String rejection = "";
         Path reset = primaryDir.resolve("acl-bootstrap-reset");
         try {
-            there.write("PUT /v1/acl/bootstrap", "", Map.of());
+            primary.write("PUT /v1/acl/bootstrap", "", Map.of());
         } catch (ApiException e) {
-            refusal = e.text();
+            rejection = e.text();
         }
-        Files.writeString(reset, refusal.replaceAll("\\D", ""));
-        there.write("PUT /v1/acl/bootstrap", "", Map.of());
-        deleteToken(there, token);
+        Files.writeString(reset, rejection.replaceAll("\\D", ""));
+        primary.write("PUT /v1/acl/bootstrap", "", Map.of());
+        deleteToken(primary, token);
         await().until(() -> status().lastErrorMessage().contains("was recreated"));
         assertThat(mayRead(secret)).isTrue();
 
-        assertThat(write(here, ROOT, "PUT /v1/acl/replication", "", "").asBoolean()).isTrue();
+        assertThat(write(secondary, ROOT, "PUT /v1/acl/replication", "", "").asBoolean()).isTrue();
         await().until(() -> !mayRead(secret));
         await().until(() -> status().lastErrorMessage().isEmpty());
     }

@@ -40,7 +40,7 @@ class NodeTokenBinderTest {
     @AutoClose private TestServer test;
 
     @BeforeEach
-    void firstContact() {
+    void bindFirstToken() {
         test =
                 new TestServer(
                         dataDir,
@@ -90,7 +90,7 @@ class NodeTokenBinderTest {
                                         .formatted(node)));
     }
 
-    private void assertRefused(String secret, String node) {
+    private void assertDenied(String secret, String node) {
         assertThatThrownBy(() -> writes(secret, node))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("Permission denied");
@@ -101,22 +101,22 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void anotherSecretHasNoRightsUntilTheNodeIsDeregistered() {
+    void deniesOtherSecretUntilNodeIsDeregistered() {
         assertThat(writes("first", "web")).isTrue();
 
         announce("web", WEB, "second");
-        assertRefused("second", "web");
+        assertDenied("second", "web");
 
         deregister("web");
         awaitBound("web", "second");
         assertThat(writes("second", "web")).isTrue();
         announce("web", WEB, "first");
-        assertRefused("first", "web");
+        assertDenied("first", "web");
     }
 
     @ParameterizedTest
     @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
-    void inventedMemberCannotTakeOverOrRemoveExternalNode(MembershipView.State state) {
+    void forgedMemberCannotTakeOverOrRemoveExternalNode(MembershipView.State state) {
         TokenContext.as(
                 "root", () -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
         member(
@@ -133,7 +133,7 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void inventedMemberCannotRenameExternalNodeByItsId() {
+    void forgedMemberCannotRenameExternalNodeById() {
         TokenContext.as(
                 "root",
                 () ->
@@ -201,31 +201,31 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void nameInAnotherCaseIsTheSameNode() {
+    void bindingIgnoresCaseOfNodeName() {
         announce("WEB", ANOTHER, "second");
-        assertRefused("second", "WEB");
+        assertDenied("second", "WEB");
     }
 
     @Test
-    void agentThatStartsAgainWithItsSecretIsKnown() {
+    void restartedAgentKeepsPermissions() {
         member("web", WEB, MembershipView.State.FAILED, Map.of());
         announce("web", WEB, "first");
         assertThat(writes("first", "web")).isTrue();
     }
 
     @Test
-    void nextLeaderKnowsTheSecretToo() {
+    void bindingSurvivesLeaderChange() {
         test.consensus.depose();
         announce("web", WEB, "second");
         test.consensus.elect();
         announce("db", ANOTHER, "third");
         awaitBound("db", "third");
 
-        assertRefused("second", "web");
+        assertDenied("second", "web");
     }
 
     @Test
-    void secretIsPartOfTheServersSnapshots() {
+    void bindingSurvivesRaftSnapshot() {
         var tokens =
                 new StateTokenResolver(
                         "dc1",
@@ -237,7 +237,7 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void agentOfAnEarlierVersionIsBoundWhenItAnnouncesASecret() {
+    void bindsOlderAgentOnceItAnnouncesToken() {
         member("old", ANOTHER, MembershipView.State.ALIVE, Map.of());
         await().until(() -> CatalogTable.node(state(), "old") != null);
         announce("db", "aaaaaaaa-1111-2222-3333-444444444404", "third");
@@ -266,7 +266,7 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void secretOfAnAgentThatHasLeftIsUnknownAtOnce() {
+    void rejectsTokenImmediatelyAfterAgentLeaves() {
         assertThat(writes("first", "web")).isTrue();
 
         Map<String, String> facts =

@@ -12,7 +12,7 @@ import registry.server.state.State;
 
 final class StateTokenResolverTest {
     @Test
-    void agentThatCannotBeTrustedHasTheRightsOfTheAnonymousToken() {
+    void untrustedAgentResolvesToAnonymousToken() {
         var tokens =
                 new StateTokenResolver(
                         "dc1",
@@ -27,7 +27,7 @@ final class StateTokenResolverTest {
      * This matches Consul, where an agent without a token has the anonymous token's permissions.
      */
     @Test
-    void agentRegistersServicesWhileAllIsAllowed() {
+    void agentMayRegisterServicesOnlyUnderDefaultAllow() {
         Permission register = Permission.write(Resource.SERVICE, "web");
 
         assertThat(agent(DefaultPolicy.ALLOW).allows(register)).isTrue();

@@ -19,7 +19,7 @@ class CatalogEndpointTest {
     private static final String ID = "40e4a748-2192-161a-0510-9bf59fe950b5";
     @AutoClose private final TestServer test = new TestServer();
 
-    private void refused(String registration, String text) {
+    private void assertRejected(String registration, String text) {
         assertThatThrownBy(() -> test.register(registration))
                 .isInstanceOfSatisfying(
                         ApiException.class,
@@ -38,13 +38,13 @@ class CatalogEndpointTest {
                 "'Namespace':'foo'|Namespace is not supported and must be empty, but is 'foo'",
                 "'Nodes':''|json: unknown field 'Nodes'"
             })
-    void whatCannotBeServedIsNamed(String member, String fault) {
-        String body = "{'Node':'a','Address':'b'," + member + "}";
+    void rejectsUnsupportedFieldByName(String field, String expectedError) {
+        String body = "{'Node':'a','Address':'b'," + field + "}";
         var request =
                 ServerRequest.of(CatalogEndpoint.REGISTER)
                         .withBody(body.replace('\'', '"').getBytes(UTF_8));
         assertThatThrownBy(() -> TestServer.write(test.server, request))
-                .hasMessage("Request decode failed: " + fault.replace('\'', '"'));
+                .hasMessage("Request decode failed: " + expectedError.replace('\'', '"'));
     }
 
     @Test
@@ -56,28 +56,28 @@ class CatalogEndpointTest {
     }
 
     @Test
-    void placesAreKept() {
-        String place = "\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}";
+    void preservesLocalityAndSocketPath() {
+        String locality = "\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}";
         String registration =
                 "{\"Node\":\"e1\",\"Address\":\"a\",%s,\"Service\":{\"Service\":\"x\",\"SocketPath\":\"/run/x\",%s}}"
-                        .formatted(place, place);
+                        .formatted(locality, locality);
         test.register(registration);
         assertThat(test.text("GET /v1/health/service/", "x"))
                 .contains("\"SocketPath\":\"/run/x\"")
-                .containsPattern("\"Node\":\\{[^}]+" + Pattern.quote(place))
-                .containsPattern("\"Service\":\\{[^}]+" + Pattern.quote(place));
+                .containsPattern("\"Node\":\\{[^}]+" + Pattern.quote(locality))
+                .containsPattern("\"Service\":\\{[^}]+" + Pattern.quote(locality));
         assertThat(test.text("GET /v1/catalog/service/", "x"))
-                .contains("\"ServiceSocketPath\":\"/run/x\"", "\"Service" + place.substring(1));
+                .contains("\"ServiceSocketPath\":\"/run/x\"", "\"Service" + locality.substring(1));
     }
 
     @Test
-    void aHealthyNodesNameIsReserved() {
+    void reservesNameOfHealthyNode() {
         test.register(
                 """
                 {"Node":"n1","Address":"127.0.0.1","ID":"11111111-2222-3333-4444-555555555501",
                  "Checks":[{"CheckID":"serfHealth","Name":"Serf","Status":"passing"}]}\
                 """);
-        refused(
+        assertRejected(
                 "{\"Node\":\"N1\",\"Address\":\"192.168.10.13\",\"ID\":\"50e4a748-2192-161a-0510-9bf59fe950b5\"}",
                 "failed inserting node: Error while renaming Node ID: \"50e4a748-2192-161a-0510-9bf59fe950b5\": Node name N1 is reserved by node 11111111-2222-3333-4444-555555555501 with name n1 (127.0.0.1)");
         test.register(
@@ -91,7 +91,7 @@ class CatalogEndpointTest {
     }
 
     @Test
-    void namesAreFoundInAnyCase() {
+    void looksUpNamesCaseInsensitively() {
         test.register(
                 """
                 {"Node":"Foo","Address":"a","ID":"%s","Service":{"ID":"AbC","Service":"Web"},
@@ -111,7 +111,7 @@ class CatalogEndpointTest {
     }
 
     @Test
-    void nearPutsTheRowsOfThatNodeFirst() {
+    void sortsRowsOfNearNodeFirst() {
         for (String name : List.of("a", "b", "c")) {
             test.register(
                     """
@@ -132,7 +132,7 @@ class CatalogEndpointTest {
     }
 
     @Test
-    void checksFollowTheirServiceAwayAndToAnotherName() {
+    void checksFollowServiceRenameAndDeregistration() {
         test.register(
                 """
                 {"Node":"n","Address":"a","Service":{"ID":"i","Service":"old","Tags":["t"]},
@@ -148,7 +148,7 @@ class CatalogEndpointTest {
 
     /** Prometheus filters this list on the server and scrapes every service that it returns. */
     @Test
-    void namesOfServicesAreFilteredByTheirInstances() {
+    void filtersServiceNamesByInstance() {
         test.register(
                 "{\"Node\":\"a\",\"Address\":\"1\",\"Service\":{\"Service\":\"web\",\"Tags\":[\"v1\"],\"Port\":80}}");
         test.register(
@@ -166,7 +166,7 @@ class CatalogEndpointTest {
     }
 
     @Test
-    void settingsOfAMeshComeBackAsTheyWereSent() {
+    void preservesServiceMeshSettings() {
         String proxy =
                 """
                 {"DestinationServiceName":"web","DestinationServiceID":"web1","LocalServicePort":8080,\

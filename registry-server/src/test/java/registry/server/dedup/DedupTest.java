@@ -75,7 +75,7 @@ class DedupTest {
     }
 
     @Test
-    void aCommandThatComesAgainIsAnsweredAsBefore() {
+    void duplicateCommandReturnsStoredResult() {
         assertThat(apply(id(1, 1), 0, new Add("a"))).isEqualTo("0");
         assertThat(apply(id(2, 1), 0, new Add("b"))).isEqualTo("1");
         assertThat(apply(id(1, 1), 0, new Add("a"))).isEqualTo("0");
@@ -86,7 +86,7 @@ class DedupTest {
 
     /** The window is limited because every server stores the result of each pending write. */
     @Test
-    void whoWaitsForAllAnswersIsRefused() {
+    void rejectsWriteBeyondWindow() {
         assertThat(apply(id(RequestId.WINDOW, 1), 0, new Add("a"))).isEqualTo("0");
         assertThatThrownBy(() -> apply(id(RequestId.WINDOW + 1, 1), 0, new Add("b")))
                 .hasMessageContaining("at most 1024 pending writes");
@@ -94,7 +94,7 @@ class DedupTest {
 
     /** A server that catches up from a snapshot must deduplicate like one that applied the log. */
     @Test
-    void snapshotsKeepTheAnswers() throws Exception {
+    void storedResultsSurviveSnapshot() throws Exception {
         apply(id(1, 1), 0, new Add("a"));
         var out = new ByteArrayOutputStream();
         new StateCodec(TABLES).write(state, out);
@@ -104,7 +104,7 @@ class DedupTest {
     }
 
     @Test
-    void whatNobodyWaitsForIsForgottenAndComesTooLate() {
+    void dropsAcknowledgedResultsAndRejectsLateDuplicates() {
         for (int number = 1; number <= 10; number++) {
             apply(id(number, Math.max(1, number - 2)), 0, new Add("a" + number));
         }
@@ -216,7 +216,7 @@ class DedupTest {
     }
 
     @Test
-    void silentClientsAreForgottenAfterADay() {
+    void removesClientsInactiveForOneDay() {
         apply(new RequestId("old", 1, 1), 0, new Add("a"));
         time += 25 * 60 * 60 * 1000L;
         apply(new RequestId("new", 1, 1), 0, new Add("b"));
@@ -224,7 +224,7 @@ class DedupTest {
     }
 
     @Test
-    void theyAreBoundedByNumber() {
+    void evictsLeastRecentClientWhenTableIsFull() {
         for (int i = 0; i < 5000; i++) {
             time++;
             apply(new RequestId("c" + i, 1, 1), 0, _ -> true, ResultType.BOOLEAN);
@@ -233,18 +233,18 @@ class DedupTest {
     }
 
     @Test
-    void onlyTheWorkOfAWriteIsMarked() {
+    void wrapsCommandsOnlyWithinWriteContext() {
         Op<String> op = new Add("a");
         assertThat(DedupOp.wrap(op, ResultType.STRING)).isSameAs(op);
-        var marked = new ArrayList<Op<?>>();
+        var wrapped = new ArrayList<Op<?>>();
         WriteContext.as(
                 id(3, 1),
                 () -> {
-                    marked.add(DedupOp.wrap(op, ResultType.STRING));
-                    marked.add(DedupOp.wrap(op, ResultType.STRING));
+                    wrapped.add(DedupOp.wrap(op, ResultType.STRING));
+                    wrapped.add(DedupOp.wrap(op, ResultType.STRING));
                     return WriteContext.id();
                 });
-        assertThat(marked)
+        assertThat(wrapped)
                 .containsExactly(
                         new DedupOp<>(id(3, 1), 0, op, ResultType.STRING),
                         new DedupOp<>(id(3, 1), 1, op, ResultType.STRING));

@@ -57,9 +57,9 @@ class RetriedWritesTest {
     private String send(RequestId id, String token, ServerRequest request)
             throws InterruptedException {
         try {
-            ApiResponse answer =
+            ApiResponse response =
                     WriteContext.as(id, () -> test.server.call(request.withToken(token)));
-            return answer.status() + " " + new String(answer.body(), UTF_8);
+            return response.status() + " " + new String(response.body(), UTF_8);
         } catch (ApiException e) {
             return e.kind() + " " + e.text();
         }

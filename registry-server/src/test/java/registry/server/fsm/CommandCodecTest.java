@@ -18,7 +18,7 @@ class CommandCodecTest {
         return new KvOp.Write(new KvWrite(verb, "k/é\uD83D\uDE00", value, -1, 7, session));
     }
 
-    private static void assertIsKept(Op<?> op, byte[] command) {
+    private static void assertRoundTrip(Op<?> op, byte[] command) {
         Op<?> read = CommandCodec.op(command);
         assertThat(read).hasSameClassAs(op);
         assertThat(CommandCodec.encode(read, 0, 0)).isEqualTo(CommandCodec.encode(op, 0, 0));
@@ -26,17 +26,17 @@ class CommandCodecTest {
 
     @ParameterizedTest
     @EnumSource
-    void aWriteIsRead(KvWrite.Verb verb) {
+    void roundTripsKvWrite(KvWrite.Verb verb) {
         for (byte[] value : new byte[][] {null, {}, {0, -1, 'x'}}) {
             for (String session : new String[] {null, "", "s"}) {
                 Op<?> op = write(verb, value, session);
-                assertIsKept(op, CommandCodec.encode(op, 0, 0));
+                assertRoundTrip(op, CommandCodec.encode(op, 0, 0));
             }
         }
     }
 
     @Test
-    void anEnvelopeIsRead() {
+    void roundTripsDedupEnvelope() {
         for (String client : new String[] {"", "é\uD83D\uDE00", "c".repeat(200)}) {
             var id = new RequestId(client, Long.MAX_VALUE, -1);
             Op<?> op =
@@ -46,7 +46,7 @@ class CommandCodecTest {
                             write(KvWrite.Verb.CAS, new byte[] {-1, 0}, "s"),
                             ResultType.BOOLEAN);
             byte[] command = CommandCodec.encode(op, 7, 0);
-            assertIsKept(op, command);
+            assertRoundTrip(op, command);
             assertThat(CommandCodec.time(command)).isEqualTo(7);
             assertThat(CommandCodec.unreadable(command)).isEmpty();
             for (int length = 0; length < command.length; length++) {

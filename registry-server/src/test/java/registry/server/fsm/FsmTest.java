@@ -37,7 +37,7 @@ class FsmTest {
     }
 
     @Test
-    void aCommandOfAnotherVersionStopsTheServer() {
+    void unknownCommandVersionStopsServer() {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[0] = 2;
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
@@ -47,14 +47,14 @@ class FsmTest {
     }
 
     @Test
-    void dataThatNeedsMoreThanTheHeapIsNotLoaded() {
+    void applyFailsWhenHeapIsNearlyFull() {
         Fsm full = fsm(155);
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
         assertThatThrownBy(() -> full.apply(1, command)).isInstanceOf(OutOfMemoryError.class);
     }
 
     @Test
-    void aStateGoesBeforeAnotherThatHasNoRoomBesideIt() throws IOException {
+    void discardsOldStateBeforeLoadingWhenHeapCannotHoldBoth() throws IOException {
         fsm.apply(1, CommandCodec.encode(set("a"), 0, 0));
         var saved = new ByteArrayOutputStream();
         fsm.snapshot().writeTo(saved);
@@ -87,7 +87,7 @@ class FsmTest {
     }
 
     @Test
-    void anUnknownTypeStopsTheServer() {
+    void unknownCommandTypeStopsServer() {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[1] = 99;
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
@@ -95,7 +95,7 @@ class FsmTest {
     }
 
     @Test
-    void aRefusalIsAResultAndTheIndexGoesOn() {
+    void rejectedCommandReturnsErrorAndAdvancesIndex() {
         var bare =
                 new CatalogRegistration(
                         "",
@@ -121,7 +121,7 @@ class FsmTest {
     }
 
     @Test
-    void contentThatIsNotTheOpsIsARefusal() {
+    void malformedJsonReturnsInternalErrorWithoutHalting() {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[command.length - 1] = 'x'; // This overwrites the closing brace.
         assertThat(fsm.apply(1, command))
@@ -136,7 +136,7 @@ class FsmTest {
      * one.
      */
     @Test
-    void whoWaitsIsWokenOnceForAllThatWasApplied() {
+    void wakesWaitersOncePerBatch() {
         var waiter = new Thread();
         store.watches().register(List.of("kv"), waiter);
         fsm.apply(1, CommandCodec.encode(set("a"), 0, 0));
@@ -150,7 +150,7 @@ class FsmTest {
     }
 
     @Test
-    void timeOnlyGrows() {
+    void clusterTimeNeverDecreases() {
         fsm.apply(1, CommandCodec.encode(set("a"), 1000, 0));
         fsm.apply(2, CommandCodec.encode(set("b"), 10, 0));
         assertThat(store.current().time()).isEqualTo(1000);
@@ -159,7 +159,7 @@ class FsmTest {
     }
 
     @Test
-    void aLeadersTimeGoesOnFromTheStateItTookOver() {
+    void leaderTimeContinuesFromStateTime() {
         fsm.apply(1, CommandCodec.encode(set("a"), 1000, 0));
         nanos.set(5_000_000_000L);
         fsm.onLeadershipAcquired(2);
@@ -173,7 +173,7 @@ class FsmTest {
     }
 
     @Test
-    void aSnapshotIsOfTheMomentItWasTaken() throws Exception {
+    void snapshotExcludesLaterCommands() throws Exception {
         fsm.apply(1, CommandCodec.encode(set("a"), 1, 0));
         var snapshot = fsm.snapshot();
         fsm.apply(2, CommandCodec.encode(set("b"), 2, 0));
@@ -185,7 +185,7 @@ class FsmTest {
     }
 
     @Test
-    void whatIsNoSnapshotIsRefusedAndTheStateStays() throws Exception {
+    void invalidSnapshotLeavesStateUnchanged() throws Exception {
         fsm.apply(1, CommandCodec.encode(set("a"), 1, 0));
         var out = new java.io.ByteArrayOutputStream();
         fsm.snapshot().writeTo(out);

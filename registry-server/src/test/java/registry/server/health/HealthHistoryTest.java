@@ -49,7 +49,7 @@ class HealthHistoryTest {
     }
 
     @Test
-    void aStatusIsAsOldAsTheAgentSaysAndKeepsItsAge() {
+    void keepsAgentReportedTimeUntilStatusChanges() {
         register("n1", "passing", "2026-01-02T03:04:05.678Z", "ok");
         register("n1", "passing", "2026-01-02T04:00:00.000Z", "still ok");
         assertThat(since()).isEqualTo("2026-01-02T03:04:05.678Z");
@@ -62,7 +62,7 @@ class HealthHistoryTest {
     }
 
     @Test
-    void anotherAgeAloneIsNoChange() {
+    void ignoresUpdateThatOnlyChangesSince() {
         register("n1", "passing", "2026-01-02T03:04:05.678Z", "ok");
         long index = test.index("GET /v1/health/checks/", "web");
         register("n1", "passing", "2026-01-02T04:00:00.000Z", "ok");
@@ -70,7 +70,7 @@ class HealthHistoryTest {
     }
 
     @Test
-    void theLeadersClockCountsWhereNobodyTells() {
+    void usesLeaderClockWhenAgentReportsNoTime() {
         Instant before = Instant.now().minusMillis(1);
         test.registerAsAgent("{\"Node\":\"n1\",\"Address\":\"a\",\"Check\":{\"Name\":\"disk\"}}");
         test.registerAsAgent(
@@ -82,7 +82,7 @@ class HealthHistoryTest {
     }
 
     @Test
-    void whatComesAndGoesIsAChange() {
+    void recordsAdditionsAndRemovals() {
         register("n1", "passing", "2026-01-02T03:04:05.678Z", "ok");
         test.registerAsAgent(
                 """
@@ -100,7 +100,7 @@ class HealthHistoryTest {
     }
 
     @Test
-    void itIsSelectedAndLimited() {
+    void filtersAndLimitsHistory() {
         register("n1", "passing", "2026-01-02T03:04:05Z", "ok");
         register("n2", "passing", "2026-01-02T03:04:05Z", "ok");
         register("n1", "warning", "2026-01-02T03:04:06Z", "slow");
@@ -112,7 +112,7 @@ class HealthHistoryTest {
     }
 
     @Test
-    void aCheckThatFlapsKeepsAHundredChanges() {
+    void keepsAtMostHundredChangesPerCheck() {
         for (int i = 0; i < 120; i++) {
             register("n1", i % 2 == 0 ? "passing" : "critical", "2026-01-02T03:04:05Z", "" + i);
         }
@@ -122,14 +122,14 @@ class HealthHistoryTest {
     }
 
     @Test
-    void aBlockedReadReturnsWithTheNextChange() {
+    void blockingQueryReturnsOnNextStatusChange() {
         register("n1", "passing", "2026-01-02T03:04:05Z", "ok");
         long index = test.index("GET /v1/health/history", "");
-        TestServer.Pending answer = test.park("GET /v1/health/history", "", index);
+        TestServer.Pending response = test.startBlockingQuery("GET /v1/health/history", "", index);
         register("n1", "passing", "2026-01-02T03:04:05Z", "only the output");
-        assertThat(answer).isNotDone();
+        assertThat(response).isNotDone();
         register("n1", "critical", "2026-01-02T03:04:06Z", "down");
-        assertThat(TestServer.get(answer).index()).isGreaterThan(index);
+        assertThat(TestServer.get(response).index()).isGreaterThan(index);
     }
 
     @Test

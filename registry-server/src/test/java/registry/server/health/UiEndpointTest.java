@@ -11,7 +11,7 @@ class UiEndpointTest {
     @AutoClose private final TestServer test = new TestServer();
 
     @BeforeEach
-    void threeInstancesOnTwoNodes() {
+    void registerThreeInstancesOnTwoNodes() {
         test.register(
                 """
                 {"Node":"h1","Address":"10.0.0.1",
@@ -30,7 +30,7 @@ class UiEndpointTest {
     }
 
     @Test
-    void aServiceIsSummedUp() {
+    void summarizesServices() {
         assertThat(test.text("GET /v1/internal/ui/services", ""))
                 .isEqualTo(
                         """
@@ -51,7 +51,7 @@ class UiEndpointTest {
     }
 
     @Test
-    void aSummaryFollowsEachChange() {
+    void updatesSummaryAfterEachChange() {
         assertThat(test.list("GET /v1/internal/ui/services", "", "ChecksCritical"))
                 .containsExactly("0", "1");
         test.register(
@@ -70,7 +70,7 @@ class UiEndpointTest {
     }
 
     @Test
-    void aNodeHasAllThatIsOnIt() {
+    void returnsNodeWithServicesAndChecks() {
         assertThat(test.text("GET /v1/internal/ui/node/", "H2"))
                 .startsWith(
                         "{\"ID\":\"\",\"Node\":\"h2\",\"Address\":\"10.0.0.2\",\"TaggedAddresses\":")
@@ -86,7 +86,7 @@ class UiEndpointTest {
     }
 
     @Test
-    void rowsAreCounted() {
+    void countsStoredRows() {
         assertThat(test.text(UiEndpoint.COUNTS.name(), ""))
                 .isEqualTo("{\"Nodes\":2,\"Services\":2,\"ServiceInstances\":3,\"KvEntries\":0}");
     }

@@ -21,7 +21,7 @@ class KvEndpointTest {
     }
 
     @Test
-    void treesAreSortedByTheBytesOfTheirKeys() {
+    void sortsKeysInUtf8ByteOrder() {
         for (String key : new String[] {"\ud83d\ude00", "\uffee", "B", "a"}) {
             test.put(key, "1");
         }
@@ -30,9 +30,10 @@ class KvEndpointTest {
     }
 
     @Test
-    void lockedKeysAreFoundWithoutTheOthers() {
+    void lockedParameterReturnsOnlyLockedKeys() {
         test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
-        String session = test.begin(new Session("", "", "n", 0, "", "", List.of(), null, 0, 0));
+        String session =
+                test.createSession(new Session("", "", "n", 0, "", "", List.of(), null, 0, 0));
         test.put("lock/free", "1");
         assertThat(locked(Verb.LOCK, "lock/a", session)).isTrue();
         assertThat(locked(Verb.LOCK, "other", session)).isTrue();
@@ -44,7 +45,7 @@ class KvEndpointTest {
     }
 
     @Test
-    void aPrefixsIndexDoesNotFallWhenItsDeletionsAreForgotten() {
+    void prefixIndexDoesNotDecreaseWhenTombstonesAreReaped() {
         test.put("a/1", "1");
         test.put("a/2", "1");
         test.kv(Verb.DELETE, "a/2", "", 0, 0);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class LeaderLoopTest {
     /** On a busy host, a server can lose leadership before the loop has run for the first time. */
     @Test
-    void aTermTooShortToBeSeenIsLostAllTheSame() {
+    void reportsLeadershipLossForUnobservedTerm() {
         var signals = new Semaphore(0);
         var lost = new AtomicInteger();
         try (var loop = new LeaderLoop(() -> 0, signals, List.of(), lost::incrementAndGet)) {

@@ -35,7 +35,7 @@ import registry.server.txn.TxnOp;
 class MemoryAdmissionControlTest {
     private static final long MB = 1 << 20;
     private static final String SESSION = "8fb8ad42-3ab8-4a5c-9ff1-1ba3c1f6a2ab";
-    private static final String NO_ROOM = "not enough heap memory on server ";
+    private static final String HEAP_FULL_ERROR = "not enough heap memory on server ";
 
     private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
     private final Fsm fsm =
@@ -88,25 +88,26 @@ class MemoryAdmissionControlTest {
     }
 
     @BeforeEach
-    void someData() {
+    void storeInitialData() {
         limit.propose(service("web", "passing", ""));
         limit.propose(session(SESSION));
         limit.propose(set("key", 100));
         limit.propose(set("other", 100));
     }
 
-    private void refused(Op<?> op, String server) {
-        assertThatThrownBy(() -> limit.propose(op)).hasMessageContaining(NO_ROOM + server);
+    private void assertRejected(Op<?> op, String server) {
+        assertThatThrownBy(() -> limit.propose(op)).hasMessageContaining(HEAP_FULL_ERROR + server);
     }
 
     @Test
-    void aFullHeapRefusesWhatIsNewAndTakesTheRest() {
+    void fullHeapRejectsNewRowsAndAdmitsOtherCommands() {
         live = 31 * MB;
-        refused(set("new", 1), "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
-        refused(service("web2", "passing", ""), "\"n1\"");
-        refused(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"), "\"n1\"");
+        assertRejected(
+                set("new", 1), "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
+        assertRejected(service("web2", "passing", ""), "\"n1\"");
+        assertRejected(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"), "\"n1\"");
 
-        refused(transaction("set", "new"), "\"n1\"");
+        assertRejected(transaction("set", "new"), "\"n1\"");
 
         limit.propose(transaction("delete", "other"));
         limit.propose(service("web", "critical", "x".repeat(4000)));
@@ -123,12 +124,12 @@ class MemoryAdmissionControlTest {
     }
 
     @Test
-    void keysThatExistGrowALittleInAll() {
+    void limitsTotalGrowthOfExistingKeys() {
         live = 31 * MB;
         limit.propose(set("key", 700_000));
         limit.propose(set("key", 100));
         limit.propose(set("key", 700_000));
-        refused(set("other", 700_000), "\"n1\"");
+        assertRejected(set("other", 700_000), "\"n1\"");
         limit.propose(set("other", 90));
     }
 
@@ -137,16 +138,16 @@ class MemoryAdmissionControlTest {
         limit.propose(service("web2", "passing", ""));
         live = 31 * MB;
         limit.propose(service("web", "critical", "x".repeat(1_000_000)));
-        refused(service("web2", "critical", "x".repeat(1_000_000)), "\"n1\"");
+        assertRejected(service("web2", "critical", "x".repeat(1_000_000)), "\"n1\"");
         limit.propose(service("web2", "critical", "connection refused"));
     }
 
     /** Without this reserve, 400 MB of keys under one prefix once blocked all new registrations. */
     @Test
-    void keysLeaveRoomForRegistrations() {
+    void reservesMemoryForRegistrations() {
         live = 26 * MB;
         limit.propose(set("new", 700_000));
-        refused(
+        assertRejected(
                 set("newer", 700_000),
                 "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         limit.propose(service("web2", "passing", ""));
@@ -160,7 +161,7 @@ class MemoryAdmissionControlTest {
     }
 
     @Test
-    void theSmallestHeapOfAVoterCounts() {
+    void usesSmallestHeapAmongPeers() {
         live = 25 * MB;
         assertThat(limit.propose(set("new", 1))).isEqualTo(true);
         // This server is not a voter.
@@ -169,12 +170,12 @@ class MemoryAdmissionControlTest {
 
         for (String heap : List.of("32", "100 full")) {
             consensus.reportFacts("id-1", Map.of("heap", heap));
-            refused(set("newest", 1), "\"n1\"");
+            assertRejected(set("newest", 1), "\"n1\"");
         }
     }
 
     @Test
-    void aRestoreNeedsRoomForBothStates() throws Exception {
+    void restoreRequiresMemoryForBothStates() throws Exception {
         var archive = new ByteArrayOutputStream();
         limit.propose(set("key", 9_000_000));
         SnapshotArchive.write(
@@ -184,7 +185,7 @@ class MemoryAdmissionControlTest {
                 archive);
         limit.propose(new RestoreOp.Stage("r", 0, archive.toByteArray()));
         live = 29 * MB;
-        refused(
+        assertRejected(
                 new RestoreOp.Commit("r", 1),
                 "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         live = 20 * MB;

@@ -20,7 +20,7 @@ class SerfHealthReconcilerTest {
     @AutoClose private final TestServer test = new TestServer();
 
     @BeforeEach
-    void oneServer() {
+    void registerServer() {
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
         await().until(() -> health("n1").contains("\"passing\""));
     }
@@ -30,7 +30,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void aServerGetsItsNodeItsHealthAndTheServiceConsul() {
+    void registersServerWithSerfHealthAndConsulService() {
         assertThat(health("n1"))
                 .contains(
                         "\"CheckID\":\"serfHealth\",\"Name\":\"Serf Health Status\",\"Status\":\"passing\"",
@@ -41,7 +41,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void aFailedMemberTurnsCriticalAndBack() {
+    void marksFailedMemberCriticalUntilItRecovers() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED);
@@ -53,7 +53,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void aMemberThatLeftIsDeregistered() {
+    void deregistersMemberThatLeft() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.LEFT);
@@ -65,7 +65,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void whatTheAgentRegisteredIsKept() {
+    void preservesTaggedAddressesAndMetadata() {
         test.register(
                 """
                 {"Node":"n2","Address":"10.0.0.2","TaggedAddresses":{"lan":"10.0.0.2"},
@@ -80,7 +80,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void nothingIsProposedWhenAllIsThere() {
+    void proposesNothingForUnchangedMember() {
         long index = test.consensus.index();
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
@@ -100,9 +100,9 @@ class SerfHealthReconcilerTest {
     }
 
     /** Advances the clock, and returns when the leader has started another probe of n2. */
-    private void passAndAwaitProbe(int seconds) {
+    private void advanceClockAndAwaitProbe(int seconds) {
         int before = test.members.probes("n2");
-        pass(Duration.ofSeconds(seconds));
+        advanceClock(Duration.ofSeconds(seconds));
         await().until(() -> test.members.probes("n2") > before);
     }
 
@@ -111,25 +111,25 @@ class SerfHealthReconcilerTest {
     void unknownNodeTurnsCriticalWhenProbesTimeOutAndIsRemovedLater(
             ProbeResult result, int timeout) {
         restartWithoutMember(result);
-        passAndAwaitProbe(timeout - 1);
+        advanceClockAndAwaitProbe(timeout - 1);
         assertThat(health("n2")).contains("\"passing\"");
 
-        passAndAwaitProbe(1);
+        advanceClockAndAwaitProbe(1);
 
         await().until(() -> health("n2").contains("\"critical\""));
-        pass(TestServer.RECONNECT_TIMEOUT);
+        advanceClock(TestServer.RECONNECT_TIMEOUT);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
     }
 
     @Test
     void unknownNodeStaysPassingWhileItResponds() {
         restartWithoutMember(ProbeResult.RUNNING);
-        passAndAwaitProbe(600);
+        advanceClockAndAwaitProbe(600);
         test.members.respondToProbes("n2", ProbeResult.NOT_FOUND);
-        passAndAwaitProbe(600);
+        advanceClockAndAwaitProbe(600);
         test.members.respondToProbes("n2", ProbeResult.RUNNING);
-        passAndAwaitProbe(600);
-        passAndAwaitProbe(600);
+        advanceClockAndAwaitProbe(600);
+        advanceClockAndAwaitProbe(600);
         assertThat(health("n2")).contains("\"passing\"");
     }
 
@@ -146,10 +146,10 @@ class SerfHealthReconcilerTest {
         test.consensus.elect();
 
         await().until(() -> test.members.probes("n2") > 0);
-        passAndAwaitProbe(60);
+        advanceClockAndAwaitProbe(60);
         assertThat(health("n2")).contains("\"passing\"");
         test.members.respondToProbes("n2", ProbeResult.NOT_FOUND);
-        passAndAwaitProbe(1);
+        advanceClockAndAwaitProbe(1);
         await().until(() -> !health("n2").contains("\"passing\""));
     }
 
@@ -163,7 +163,7 @@ class SerfHealthReconcilerTest {
                         .formatted(NODE_ID));
         await().until(() -> test.members.probes("n2") > 0);
 
-        passAndAwaitProbe(6);
+        advanceClockAndAwaitProbe(6);
 
         await().until(() -> test.text("GET /v1/health/service/", "web").contains("\"critical\""));
     }
@@ -176,7 +176,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void aFailedMemberThatGossipForgetsIsDeregistered() {
+    void deregistersFailedMemberThatGossipReaps() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED);
@@ -185,13 +185,13 @@ class SerfHealthReconcilerTest {
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
     }
 
-    private void pass(Duration time) {
+    private void advanceClock(Duration time) {
         test.nanos.addAndGet(time.toNanos());
         test.members.put("n4", "10.0.0.4", 0, MembershipView.State.LEAVING);
     }
 
     @Test
-    void onlyALeaderReconciles() {
+    void reconcilesOnlyOnLeader() {
         test.consensus.depose();
         long index = test.consensus.index();
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
@@ -201,7 +201,7 @@ class SerfHealthReconcilerTest {
     }
 
     @Test
-    void aMemberThatCantBeRegisteredDoesNotHideTheOthers() {
+    void rejectedMemberDoesNotBlockOthers() {
         test.members.put("n2", "", 0, MembershipView.State.ALIVE);
         test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n3").contains("\"passing\""));
@@ -210,7 +210,7 @@ class SerfHealthReconcilerTest {
 
     /** This happens after restoring a snapshot that predates a reinstallation of the hosts. */
     @Test
-    void aMemberGetsItsNameAlthoughTheCatalogueHasAnotherIdForIt() {
+    void replacesStaleNodeIdWithMemberId() {
         String first = "11111111-2222-3333-4444-555555555502";
         String second = "11111111-2222-3333-4444-555555555503";
         for (String each : new String[] {"n2 " + first, "n3 " + second}) {

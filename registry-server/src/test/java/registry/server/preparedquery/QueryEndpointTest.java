@@ -20,7 +20,7 @@ class QueryEndpointTest {
     @AutoClose private final TestServer test = new TestServer();
 
     @BeforeEach
-    void someInstances() {
+    void registerInstances() {
         register(
                 "q1", "10.0.0.1", "pq", "\"Tags\":[\"a\",\"B\"],\"Meta\":{\"m\":\"1\"}", "passing");
         register("q2", "10.0.0.2", "pq", "\"Tags\":[\"a\"]", "warning");
@@ -46,8 +46,8 @@ class QueryEndpointTest {
     }
 
     private String create(String json) {
-        String answer = apply("POST /v1/query", "", json);
-        return Json.tree(answer.getBytes(UTF_8)).path("ID").asText();
+        String response = apply("POST /v1/query", "", json);
+        return Json.tree(response.getBytes(UTF_8)).path("ID").asText();
     }
 
     /** Creates a named query for the service {@code pq} and returns its ID. */
@@ -73,7 +73,7 @@ class QueryEndpointTest {
     }
 
     @Test
-    void theOrderIsDrawnAnewAndTheLimitComesAfterIt() {
+    void shufflesResultsBeforeApplyingLimit() {
         create("q", "");
         var firsts = new TreeSet<String>();
         for (int i = 0; i < 200; i++) {
@@ -86,7 +86,7 @@ class QueryEndpointTest {
     }
 
     @Test
-    void theOwnNodeComesFirst() {
+    void sortsNearNodeFirst() {
         create("q", "");
         create("agents", ",\"Near\":\"_agent\"");
         for (int i = 0; i < 50; i++) {
@@ -100,20 +100,21 @@ class QueryEndpointTest {
     }
 
     @Test
-    void aNameMustNotBeAnothersId() {
+    void rejectsNameThatAliasesQueryId() {
         String id = create("q", "");
         assertThatThrownBy(() -> create(id, ""))
                 .hasMessage("name '" + id + "' aliases an existing query ID");
     }
 
     @Test
-    void aQueryGoesWithItsSession() {
-        String session = test.begin(Json.read("{\"Node\":\"q1\"}".getBytes(UTF_8), Session.class));
+    void deletesQueryWhenSessionIsInvalidated() {
+        String session =
+                test.createSession(Json.read("{\"Node\":\"q1\"}".getBytes(UTF_8), Session.class));
         String id =
                 create("{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}".formatted(session));
         create("q", "");
         assertThat(found(id)).hasSize(2);
-        var waiting = test.park("GET /v1/query", "", test.index("GET /v1/query", ""));
+        var waiting = test.startBlockingQuery("GET /v1/query", "", test.index("GET /v1/query", ""));
         test.deregister("{\"Node\":\"q1\"}");
         assertThat(new String(TestServer.get(waiting).body(), UTF_8)).doesNotContain(id);
         assertThatThrownBy(() -> run(id)).hasRootCauseMessage("Query not found");
@@ -126,7 +127,7 @@ class QueryEndpointTest {
     }
 
     @Test
-    void theLongestPrefixWinsAndAnExactNameOverAll() {
+    void prefersExactNameThenLongestTemplatePrefix() {
         create(template("", "any"));
         create(template("geo-", "geo"));
         create(template("geo-db-", "db"));

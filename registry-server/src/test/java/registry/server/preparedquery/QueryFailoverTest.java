@@ -23,28 +23,28 @@ import registry.server.TestServer;
  * unreachable.
  */
 class QueryFailoverTest {
-    @AutoClose private final TestServer here = new TestServer();
+    @AutoClose private final TestServer local = new TestServer();
     @AutoClose private final TestServer empty = new TestServer();
     @AutoClose private final TestServer full = new TestServer();
 
-    private @Nullable ApiException missing;
+    private @Nullable ApiException discoveryError;
 
     private final ServerClient server =
             new QueryFailover(
-                    here.server,
+                    local.server,
                     () -> List.of("empty", "full", "away"),
                     this::servers,
-                    () -> missing);
+                    () -> discoveryError);
 
     private ServerClient servers(String datacenter) {
         return switch (datacenter) {
             case "empty" -> empty.server;
             case "full" -> full.server;
-            default -> new Away();
+            default -> new UnreachableClient();
         };
     }
 
-    private static final class Away implements ServerClient {
+    private static final class UnreachableClient implements ServerClient {
         @Override
         public ApiResponse call(ServerRequest request) {
             throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
@@ -61,7 +61,7 @@ class QueryFailoverTest {
                 {"Name":"q","Service":{"Service":"web","Tags":["a"],"Failover":%s},"DNS":{"TTL":"7s"}}\
                 """
                         .formatted(failover);
-        here.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(query.getBytes(UTF_8)));
+        local.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(query.getBytes(UTF_8)));
         ServerRequest execution = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
         return Json.tree(server.call(execution).body());
     }
@@ -78,37 +78,38 @@ class QueryFailoverTest {
                 "{\"Targets\":[{\"Datacenter\":\"full\"}]}            | 1 | 1",
                 "{}                                               | 0 | 0"
             })
-    void datacentersAreAskedInTheirOrder(String failover, int asked, int found)
+    void queriesDatacentersInConfiguredOrder(
+            String failover, int expectedFailovers, int expectedInstances)
             throws InterruptedException {
-        JsonNode answer = run(failover);
-        assertThat(answer.path("Failovers").asInt()).isEqualTo(asked);
-        assertThat(answer.path("Nodes")).hasSize(found);
-        assertThat(answer.path("DNS").path("TTL").asText()).isEqualTo("7s");
-        assertThat(answer.has("Query")).isFalse();
+        JsonNode response = run(failover);
+        assertThat(response.path("Failovers").asInt()).isEqualTo(expectedFailovers);
+        assertThat(response.path("Nodes")).hasSize(expectedInstances);
+        assertThat(response.path("DNS").path("TTL").asText()).isEqualTo("7s");
+        assertThat(response.has("Query")).isFalse();
     }
 
     /** Consul returns an empty list here, which clients mistake for an authoritative result. */
     @Test
-    void withoutAnAnswerFromAllItIsNotSaidThatThereIsNoInstance() {
+    void failsInsteadOfReturningEmptyResultWhenDatacenterIsUnreachable() {
         assertThatThrownBy(() -> run("{\"Datacenters\":[\"away\",\"empty\"]}")).hasMessage("away");
     }
 
     /** Datacenters may be undiscovered shortly after startup. */
     @Test
-    void aDatacenterThatWasNotFoundYetMayHaveAnInstance() {
-        missing = new ApiException(ApiException.Kind.NO_LEADER, "missing");
+    void failsWhenTargetDatacenterIsNotYetDiscovered() {
+        discoveryError = new ApiException(ApiException.Kind.NO_LEADER, "missing");
         assertThatThrownBy(() -> run("{\"Datacenters\":[\"empty\",\"later\"]}"))
                 .hasMessage("missing");
     }
 
     @Test
-    void ownInstancesAreEnough() throws InterruptedException {
-        here.register(
+    void skipsFailoverWhenLocalInstanceExists() throws InterruptedException {
+        local.register(
                 """
                 {"Node":"near","Address":"10.0.0.2","Service":{"Service":"web","Tags":["a"]}}\
                 """);
-        JsonNode answer = run("{\"NearestN\":2}");
-        assertThat(answer.path("Failovers").asInt()).isZero();
-        assertThat(answer.at("/Nodes/0/Node/Node").asText()).isEqualTo("near");
+        JsonNode response = run("{\"NearestN\":2}");
+        assertThat(response.path("Failovers").asInt()).isZero();
+        assertThat(response.at("/Nodes/0/Node/Node").asText()).isEqualTo("near");
     }
 }

@@ -22,9 +22,11 @@ class QueryTemplateTest {
         return Json.read(json.getBytes(UTF_8), PreparedQuery.class);
     }
 
-    private static PreparedQuery.ServiceQuery fill(
-            String name, String template, String service, String asked) {
-        return QueryTemplate.compile(query(name, template, service)).render(asked).service();
+    private static PreparedQuery.ServiceQuery render(
+            String name, String template, String service, String requestedName) {
+        return QueryTemplate.compile(query(name, template, service))
+                .render(requestedName)
+                .service();
     }
 
     @ParameterizedTest
@@ -44,9 +46,9 @@ class QueryTemplateTest {
                 "$$|$$",
                 "a$b|a$b",
             })
-    void placesAreFilledIn(String text, String filled) {
+    void interpolatesVariables(String text, String filled) {
         assertThat(
-                        fill(
+                        render(
                                         "geo-",
                                         ",\"Regexp\":\"([a-z]+)-([0-9]+)$\"",
                                         "\"Service\":\"%s\"".formatted(text),
@@ -56,9 +58,9 @@ class QueryTemplateTest {
     }
 
     @Test
-    void everyTextOfTheServiceIsFilledIn() {
+    void interpolatesEveryStringField() {
         PreparedQuery.ServiceQuery filled =
-                fill(
+                render(
                         "p-",
                         "",
                         """
@@ -77,10 +79,10 @@ class QueryTemplateTest {
     }
 
     @Test
-    void emptyTagsGoWhenAskedTo() {
+    void removesEmptyTagsWhenConfigured() {
         String tags = "\"Service\":\"s\",\"Tags\":[\"${match(1)}\",\"x\"]";
-        assertThat(fill("p-", "", tags, "p-v").tags()).containsExactly("", "x");
-        assertThat(fill("p-", ",\"RemoveEmptyTags\":true", tags, "p-v").tags())
+        assertThat(render("p-", "", tags, "p-v").tags()).containsExactly("", "x");
+        assertThat(render("p-", ",\"RemoveEmptyTags\":true", tags, "p-v").tags())
                 .containsExactly("x");
     }
 
@@ -93,15 +95,15 @@ class QueryTemplateTest {
                 "${1+1}|Bad format '${1+1}' in Service.Tags[0]: unknown variable \"1+1\", expected name.full, name.prefix, name.suffix, match(N) or agent.segment",
                 "${match(99999999999)}|Bad format '${match(99999999999)}' in Service.Tags[0]: unknown variable \"match(99999999999)\", expected name.full, name.prefix, name.suffix, match(N) or agent.segment",
             })
-    void whatCannotBeFilledInIsRefused(String text, String why) {
+    void rejectsInvalidVariables(String text, String expectedError) {
         PreparedQuery query =
                 query("p-", "", "\"Service\":\"s\",\"Tags\":[\"%s\"]".formatted(text));
         assertThatThrownBy(() -> QueryTemplate.compile(query))
-                .hasMessage("failed compiling template: " + why);
+                .hasMessage("failed compiling template: " + expectedError);
     }
 
     @Test
-    void aBadExpressionIsRefused() {
+    void rejectsInvalidOrOversizedRegexp() {
         PreparedQuery query = query("p-", ",\"Regexp\":\"a(\"", "\"Service\":\"s\"");
         assertThatThrownBy(() -> QueryTemplate.compile(query))
                 .hasMessageStartingWith(
@@ -125,7 +127,7 @@ class QueryTemplateTest {
     }
 
     @Test
-    void whatItMakesOfANameIsBounded() {
+    void rejectsTemplateWithTooManyVariables() {
         List<String> tags = Collections.nCopies(257, "\"${name.full}\"");
         PreparedQuery query = query("", "", "\"Service\":\"s\",\"Tags\":" + tags);
         assertThatThrownBy(() -> QueryTemplate.compile(query))

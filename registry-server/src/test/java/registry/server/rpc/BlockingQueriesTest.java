@@ -35,7 +35,7 @@ class BlockingQueriesTest {
 
     @AutoClose private final BlockingQueries reads = reads((state, _) -> "x");
 
-    private BlockingQueries reads(ReadPlan.Query answer) {
+    private BlockingQueries reads(ReadPlan.Query query) {
         return new BlockingQueries(
                 store,
                 new LocalConsensus(
@@ -46,28 +46,28 @@ class BlockingQueriesTest {
                                 () -> {},
                                 line -> {},
                                 HeapMonitor.ofProcess())),
-                request -> ReadPlan.of("test", answer),
+                request -> ReadPlan.of("test", query),
                 BlockingQueries.newCache(),
                 new OpenAccess());
     }
 
     @Test
-    void anInterruptedReadLeavesNoWatch() {
+    void interruptedReadLeavesNoWatch() {
         var blocked = new TestServer.Pending(() -> reads.read(BLOCKED));
         assertThat(store.watches().size()).isPositive();
-        blocked.drop();
+        blocked.abort();
         assertThatThrownBy(blocked::join).hasCauseInstanceOf(InterruptedException.class);
         assertThat(store.watches().size()).isZero();
     }
 
     @Test
-    void anIndexOfServersThatWereReplacedIsNotWaitedForLong() throws InterruptedException {
+    void returnsEarlyWhenIndexIsAheadOfLeader() throws InterruptedException {
         ApiResponse reply = reads.read(BLOCKED.waiting(1_000_000, Duration.ofMinutes(10)));
         assertThat(reply.index()).isLessThan(1_000_000);
     }
 
     @Test
-    void anAnswerThatWasGivenBeforeIsReadyUnlessTheReadBlocks() throws InterruptedException {
+    void readNowServesCachedResponseOnlyForNonBlockingRead() throws InterruptedException {
         ServerRequest now = BLOCKED.waiting(0, Duration.ZERO);
         assertThat(reads.readNow(now)).isNull();
         ApiResponse reply = reads.read(now);
@@ -84,7 +84,7 @@ class BlockingQueriesTest {
             test.consensus.setLastContactMillis(5_000);
             ServerRequest execute = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
 
-            ApiResponse reply = test.ask(execute.with(Consistency.STALE)).join();
+            ApiResponse reply = test.callAsync(execute.with(Consistency.STALE)).join();
 
             assertThat(reply.body())
                     .asString()
@@ -97,7 +97,7 @@ class BlockingQueriesTest {
      * server's heap.
      */
     @Test
-    void largeAnswersThatAreNotKeptAreMadeWhileTheyAreSent() {
+    void streamsLargeUncachedResponses() {
         try (var test = new TestServer()) {
             test.put("a", "x".repeat(200_000));
             var streamed =
@@ -106,7 +106,7 @@ class BlockingQueriesTest {
                                     "{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}"
                                             .getBytes(UTF_8))
                             .streamed(true);
-            ApiResponse reply = test.ask(streamed).join();
+            ApiResponse reply = test.callAsync(streamed).join();
             assertThat(reply.content()).isNotNull();
             assertThat(reply.buffered(1 << 20).body()).hasSizeGreaterThan(200_000);
         }
@@ -117,7 +117,7 @@ class BlockingQueriesTest {
      * thousand watchers.
      */
     @Test
-    void readsThatTakeLongLeaveCpusToOthers() {
+    void slowReadsDoNotStarveOtherThreads() {
         int cpus = Runtime.getRuntime().availableProcessors();
         assumeThat(cpus).isGreaterThan(1);
         var busy = new AtomicBoolean(true);

@@ -61,11 +61,11 @@ class LeaderForwarderTest {
             Path.of("../registry-rpc/src/test/resources/registry/rpc/transport/tls");
 
     private final List<AutoCloseable> opened = new ArrayList<>();
-    private final TestServer leader = own(new TestServer());
-    private final Transport leaderHub = own(new Transport(() -> "", null));
+    private final TestServer leader = closeAfterTest(new TestServer());
+    private final Transport leaderTransport = closeAfterTest(new Transport(() -> "", null));
     private final Follower follower = new Follower();
-    private final Transport followerHub = own(new Transport(() -> "", null));
-    private LeaderForwarder sentOn;
+    private final Transport followerTransport = closeAfterTest(new Transport(() -> "", null));
+    private LeaderForwarder forwarder;
     private InetSocketAddress followerAddress;
 
     /** A stub follower that serves stale reads and rejects all other requests. */
@@ -93,48 +93,49 @@ class LeaderForwarderTest {
         }
     }
 
-    private <T extends AutoCloseable> T own(T part) {
-        opened.add(part);
-        return part;
+    private <T extends AutoCloseable> T closeAfterTest(T resource) {
+        opened.add(resource);
+        return resource;
     }
 
     @BeforeEach
     void start() throws IOException {
-        String leads = serve(leader.server, leaderHub, "n1");
-        sentOn =
-                own(
+        String leaderAddress = serve(leader.server, leaderTransport, "n1");
+        forwarder =
+                closeAfterTest(
                         new LeaderForwarder(
                                 follower,
-                                followerHub,
+                                followerTransport,
                                 "n2",
                                 "127.0.0.1:1",
                                 Datacenters.NONE,
                                 ServerRoutes::find));
-        followerHub.serve(sentOn.service());
-        followerAddress = followerHub.listen(new InetSocketAddress("127.0.0.1", 0));
-        follower.leader = leads;
+        followerTransport.serve(forwarder.service());
+        followerAddress = followerTransport.listen(new InetSocketAddress("127.0.0.1", 0));
+        follower.leader = leaderAddress;
     }
 
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
         // The test server reports a fixed address, so return the address that the transport is
         // bound to.
         transport.serve(
-                own(new LeaderForwarder(
-                                local,
-                                transport,
-                                id,
-                                "127.0.0.1:8300",
-                                Datacenters.NONE,
-                                ServerRoutes::find))
+                closeAfterTest(
+                                new LeaderForwarder(
+                                        local,
+                                        transport,
+                                        id,
+                                        "127.0.0.1:8300",
+                                        Datacenters.NONE,
+                                        ServerRoutes::find))
                         .service());
-        InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
-        return "127.0.0.1:" + at.getPort();
+        InetSocketAddress boundAddress = transport.listen(new InetSocketAddress("127.0.0.1", 0));
+        return "127.0.0.1:" + boundAddress.getPort();
     }
 
     @AfterEach
     void close() throws Exception {
-        for (AutoCloseable part : opened.reversed()) {
-            part.close();
+        for (AutoCloseable resource : opened.reversed()) {
+            resource.close();
         }
     }
 
@@ -165,16 +166,16 @@ class LeaderForwarderTest {
         return new RetryState(null, millis, millis, Duration.ZERO, System.nanoTime());
     }
 
-    private static ApiResponse reply(TestServer.Pending answer) {
-        return answer.orTimeout(10, TimeUnit.SECONDS).join();
+    private static ApiResponse reply(TestServer.Pending response) {
+        return response.orTimeout(10, TimeUnit.SECONDS).join();
     }
 
-    private TestServer.Pending ask(ServerRequest request, int patienceMillis) {
-        RpcTarget server = overLink();
-        return new TestServer.Pending(() -> server.send(request, within(patienceMillis)));
+    private TestServer.Pending sendAsync(ServerRequest request, int timeoutMillis) {
+        RpcTarget server = connectToFollower();
+        return new TestServer.Pending(() -> server.send(request, within(timeoutMillis)));
     }
 
-    private RpcTarget overLink() {
+    private RpcTarget connectToFollower() {
         return new RemoteServer("follower", dial(followerAddress), false);
     }
 
@@ -183,9 +184,10 @@ class LeaderForwarderTest {
     }
 
     private PeerDialer dial(InetSocketAddress to, @Nullable TransportTls tls) {
-        Transport asker = own(new Transport(() -> "", tls));
+        Transport clientTransport = closeAfterTest(new Transport(() -> "", tls));
         PeerDialer peer =
-                asker.dial("", RpcProtocols.lanClient("c1", connection -> {}), () -> to, 100);
+                clientTransport.dial(
+                        "", RpcProtocols.lanClient("c1", connection -> {}), () -> to, 100);
         await().until(() -> peer.connection() != null);
         return peer;
     }
@@ -211,10 +213,12 @@ class LeaderForwarderTest {
 
     /** Clients can connect without a certificate when {@code auto_encrypt.allow_tls} is set. */
     @Test
-    void whoHasNoCertificateSendsNoRequestsOn() throws Exception {
-        Transport hub = own(new Transport(() -> "", tls("server.pem", "server.key")));
-        InetSocketAddress at = IpAddresses.socketAddress(serve(leader.server, hub, "n3"));
-        PeerDialer peer = dial(at, tls("", ""));
+    void rejectsForwardedRequestFromPeerWithoutCertificate() throws Exception {
+        Transport transport =
+                closeAfterTest(new Transport(() -> "", tls("server.pem", "server.key")));
+        InetSocketAddress boundAddress =
+                IpAddresses.socketAddress(serve(leader.server, transport, "n3"));
+        PeerDialer peer = dial(boundAddress, tls("", ""));
         ServerRequest read = get("a", 0, Consistency.STALE);
         var asAgent = new RemoteServer("n3", peer, false);
         assertThat(asAgent.send(read, within(5_000)).found()).isFalse();
@@ -223,55 +227,56 @@ class LeaderForwarderTest {
                 .hasMessageContaining("only servers may forward requests");
         assertThatThrownBy(() -> write(asServer, set("a", "1"), 5_000))
                 .hasMessageContaining("only servers may forward requests");
-        PeerDialer known = dial(at, tls("server.pem", "server.key"));
+        PeerDialer known = dial(boundAddress, tls("server.pem", "server.key"));
         assertThat(new RemoteServer("n3", known, true).send(read, within(5_000)).found()).isFalse();
     }
 
     @Test
-    void whatOnlyTheLeaderMayDoIsSentOnToIt() throws InterruptedException {
-        assertThat(write(sentOn, set("a", "1"))).isTrue();
-        assertThat(sentOn.call(get("a", 0, Consistency.DEFAULT)))
+    void forwardsWritesAndNonStaleReadsToLeader() throws InterruptedException {
+        assertThat(write(forwarder, set("a", "1"))).isTrue();
+        assertThat(forwarder.call(get("a", 0, Consistency.DEFAULT)))
                 .usingRecursiveComparison()
-                .isEqualTo(reply(leader.ask(get("a", 0, Consistency.DEFAULT))));
-        assertThat(sentOn.call(get("a", 0, Consistency.CONSISTENT)).found()).isTrue();
+                .isEqualTo(reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))));
+        assertThat(forwarder.call(get("a", 0, Consistency.CONSISTENT)).found()).isTrue();
     }
 
     @Test
-    void staleIsAnsweredHereWithItsAge() throws InterruptedException {
-        ApiResponse stale = sentOn.call(get("a", 0, Consistency.STALE));
+    void servesStaleReadLocallyWithLastContact() throws InterruptedException {
+        ApiResponse stale = forwarder.call(get("a", 0, Consistency.STALE));
         assertThat(stale.lastContactMillis()).isEqualTo(42);
         assertThat(stale.queryMeta().filtered()).isTrue();
         assertThat(stale.index()).isEqualTo(7);
     }
 
     @Test
-    void aHeldQuestionIsWokenOverTwoLinks() {
+    void wakesForwardedBlockingQuery() {
         leader.put("a", "1");
-        long index = reply(leader.ask(get("a", 0, Consistency.DEFAULT))).index();
-        TestServer.Pending held = ask(get("a", index, Consistency.DEFAULT), 1000);
-        await().until(() -> sentOnToLeader() == 1);
-        assertThat(held).isNotDone();
+        long index = reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))).index();
+        TestServer.Pending blockedQuery = sendAsync(get("a", index, Consistency.DEFAULT), 1000);
+        await().until(() -> forwardedCount() == 1);
+        assertThat(blockedQuery).isNotDone();
         leader.put("a", "2");
-        assertThat(held.orTimeout(10, TimeUnit.SECONDS).join().index()).isGreaterThan(index);
+        assertThat(blockedQuery.orTimeout(10, TimeUnit.SECONDS).join().index())
+                .isGreaterThan(index);
     }
 
     @Test
-    void aDroppedQuestionIsDroppedAtTheLeader() {
+    void propagatesCancellationOfForwardedQuery() {
         leader.put("a", "1");
-        long index = reply(leader.ask(get("a", 0, Consistency.DEFAULT))).index();
-        TestServer.Pending question = ask(get("a", index, Consistency.DEFAULT), 1000);
-        await().until(() -> sentOnToLeader() == 1);
-        question.drop();
-        await().until(() -> sentOnToLeader() == 0);
+        long index = reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))).index();
+        TestServer.Pending blockedQuery = sendAsync(get("a", index, Consistency.DEFAULT), 1000);
+        await().until(() -> forwardedCount() == 1);
+        blockedQuery.abort();
+        await().until(() -> forwardedCount() == 0);
     }
 
     @Test
-    void aLinkThatEndsDropsItsQuestions() throws Exception {
+    void cancelsQueriesWhenConnectionCloses() throws Exception {
         leader.put("a", "1");
-        long index = reply(leader.ask(get("a", 0, Consistency.DEFAULT))).index();
-        try (Transport asker = new Transport(() -> "", null)) {
+        long index = reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))).index();
+        try (Transport clientTransport = new Transport(() -> "", null)) {
             PeerDialer peer =
-                    asker.dial(
+                    clientTransport.dial(
                             "",
                             RpcProtocols.lanClient("c1", connection -> {}),
                             () -> followerAddress,
@@ -280,9 +285,9 @@ class LeaderForwarderTest {
             var server = new RemoteServer("follower", peer, false);
             new TestServer.Pending(
                     () -> server.send(get("a", index, Consistency.DEFAULT), within(1000)));
-            await().until(() -> sentOnToLeader() == 1);
+            await().until(() -> forwardedCount() == 1);
         }
-        await().until(() -> sentOnToLeader() == 0);
+        await().until(() -> forwardedCount() == 0);
     }
 
     /**
@@ -290,33 +295,34 @@ class LeaderForwarderTest {
      * had ended.
      */
     @Test
-    void readsOfOneAddressThatWaitHaveALimit() {
+    void limitsBlockedReadsPerAddress() {
         List<RpcTarget> connections =
                 Stream.generate(() -> dial(IpAddresses.socketAddress(follower.leader)))
                         .limit(2)
                         .<RpcTarget>map(peer -> new RemoteServer("n1", peer, false))
                         .toList();
         ServerRequest never = get("a", Long.MAX_VALUE, Consistency.STALE);
-        var refused = new ConcurrentLinkedQueue<Throwable>();
+        var rejections = new ConcurrentLinkedQueue<Throwable>();
         for (int n = 0; n < 12_010; n++) {
             RpcTarget server = connections.get(n % 2);
             new TestServer.Pending(() -> server.send(never, within(1000)))
                     .exceptionally(e -> {
-                        refused.add(e);
+                        rejections.add(e);
                         return null;
                     });
         }
-        await().until(() -> refused.size() == 10);
-        assertThat(refused).allSatisfy(e -> assertThat(e).hasMessageContaining("too many reads"));
+        await().until(() -> rejections.size() == 10);
+        assertThat(rejections)
+                .allSatisfy(e -> assertThat(e).hasMessageContaining("too many reads"));
     }
 
-    private int sentOnToLeader() {
-        return sentOn.pendingCalls();
+    private int forwardedCount() {
+        return forwarder.pendingCalls();
     }
 
     @Test
-    void refusalsKeepTheirKindAndText() {
-        assertThatThrownBy(() -> write(overLink(), set("", "1"), 1000))
+    void forwardedErrorsKeepKindAndText() {
+        assertThatThrownBy(() -> write(connectToFollower(), set("", "1"), 1000))
                 .isInstanceOfSatisfying(
                         ApiException.class,
                         over -> {
@@ -328,7 +334,7 @@ class LeaderForwarderTest {
                             assertThat(over.text()).isEqualTo(direct.text());
                         });
         assertThatThrownBy(() ->
-                        overLink()
+                        connectToFollower()
                                 .send(
                                         ServerRequest.of(
                                                         new RpcRoute.Unknown(
@@ -339,25 +345,25 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void aCallHasTheRightsOfItsTokenAloneAlsoThroughAFollower(@TempDir Path dir)
+    void enforcesCallerTokenOnForwardedRequests(@TempDir Path dir)
             throws IOException, InterruptedException {
         var strict =
-                own(
+                closeAfterTest(
                         new TestServer(
                                 dir,
                                 AclConfig.enabledWith(DefaultPolicy.DENY)
                                         .withInitialManagement("root")
                                         .withTrustedMembers(true)));
-        var transport = own(new Transport(() -> "", null));
+        var transport = closeAfterTest(new Transport(() -> "", null));
         follower.leader = serve(strict.server, transport, "n3");
-        RpcTarget server = overLink();
+        RpcTarget server = connectToFollower();
         await().ignoreExceptions()
                 .until(() -> TokenContext.as("root", () -> write(server, set("a", "1"), 1000)));
-        String own =
+        String accessorId =
                 Json.tree(strict.get("GET /v1/acl/token/self", "", "token=root").body())
                         .path("AccessorID")
                         .asText();
-        var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), own);
+        var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), accessorId);
         assertThatThrownBy(() -> server.send(delete.withToken("root"), within(1000)))
                 .hasMessage("Deletion of the request's authorization token is not permitted");
         assertThatThrownBy(() -> write(server, set("a", "2"), 1000))
@@ -369,21 +375,22 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void withoutALeaderItSaysSoAndAsksNobody() {
+    void failsWithNoLeaderWhenLeaderIsUnknown() {
         follower.leader = "";
-        assertThatThrownBy(() -> write(overLink(), set("a", "1"), 100))
+        assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100))
                 .hasMessage("No cluster leader");
-        assertThatThrownBy(() -> overLink().send(get("a", 0, Consistency.DEFAULT), within(100)))
+        assertThatThrownBy(() ->
+                        connectToFollower().send(get("a", 0, Consistency.DEFAULT), within(100)))
                 .hasMessageContaining("No cluster leader");
     }
 
     @Test
-    void aServerThatHearsNoLeaderAsksThroughAnother() throws IOException, InterruptedException {
+    void relaysThroughAnotherServerWhenLeaderIsUnknown() throws IOException, InterruptedException {
         var cutOff = new Follower();
         cutOff.peers = List.of("127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
-        Transport transport = own(new Transport(() -> "", null));
+        Transport transport = closeAfterTest(new Transport(() -> "", null));
         var server =
-                own(
+                closeAfterTest(
                         new LeaderForwarder(
                                 cutOff,
                                 transport,
@@ -401,9 +408,9 @@ class LeaderForwarderTest {
         blocked.leader = "127.0.0.1:2";
         blocked.peers =
                 List.of("127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
-        Transport transport = own(new Transport(() -> "", null));
+        Transport transport = closeAfterTest(new Transport(() -> "", null));
         var server =
-                own(
+                closeAfterTest(
                         new LeaderForwarder(
                                 blocked,
                                 transport,
@@ -418,7 +425,7 @@ class LeaderForwarderTest {
 
     @Test
     void laggingServerMovesStaleReadsToCurrentServer() throws InterruptedException {
-        TestServer lagging = own(new TestServer());
+        TestServer lagging = closeAfterTest(new TestServer());
         lagging.put("a", "old");
         lagging.consensus.depose();
         leader.put("a", "old");
@@ -435,9 +442,9 @@ class LeaderForwarderTest {
                         return List.of("127.0.0.1:3", follower.leader);
                     }
                 };
-        Transport transport = own(new Transport(() -> "", null));
+        Transport transport = closeAfterTest(new Transport(() -> "", null));
         var server =
-                own(
+                closeAfterTest(
                         new LeaderForwarder(
                                 local,
                                 transport,
@@ -462,9 +469,9 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void theErrorNamesALeaderThatDoesNotAnswer() {
+    void errorNamesUnresponsiveLeader() {
         follower.leader = "127.0.0.1:2";
-        assertThatThrownBy(() -> write(overLink(), set("a", "1"), 100))
+        assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100))
                 .isInstanceOfSatisfying(
                         ApiException.class,
                         e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NO_LEADER))
@@ -472,37 +479,38 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void aLeaderThatAppearsInTimeIsWaitedFor() {
-        String leads = follower.leader;
+    void waitsForLeaderElectedBeforeTimeout() {
+        String leaderAddress = follower.leader;
         follower.leader = "";
-        TestServer.Pending asked = ask(get("a", 0, Consistency.DEFAULT), 7000);
+        TestServer.Pending pendingRead = sendAsync(get("a", 0, Consistency.DEFAULT), 7000);
         CompletableFuture<Boolean> written =
-                CompletableFuture.supplyAsync(() -> write(sentOn, set("b", "1")));
-        await().until(() -> sentOnToLeader() == 2);
-        follower.leader = leads;
-        assertThat(asked.orTimeout(10, TimeUnit.SECONDS).join().found()).isFalse();
+                CompletableFuture.supplyAsync(() -> write(forwarder, set("b", "1")));
+        await().until(() -> forwardedCount() == 2);
+        follower.leader = leaderAddress;
+        assertThat(pendingRead.orTimeout(10, TimeUnit.SECONDS).join().found()).isFalse();
         assertThat(written.orTimeout(10, TimeUnit.SECONDS).join()).isTrue();
     }
 
     /** Two servers that each consider the other the leader must not forward a request in a loop. */
     @Test
-    void whatWasSentOnIsNotSentOnAgain() {
+    void doesNotForwardRequestTwice() {
         follower.leader = "127.0.0.1:" + followerAddress.getPort();
-        assertThatThrownBy(() -> overLink().send(get("a", 0, Consistency.DEFAULT), within(200)))
+        assertThatThrownBy(() ->
+                        connectToFollower().send(get("a", 0, Consistency.DEFAULT), within(200)))
                 .hasMessageContaining("No cluster leader");
     }
 
     /** A server that applies every write but loses every second response. */
-    private final class Forgetful implements ServerClient {
+    private final class LossyServer implements ServerClient {
         final AtomicInteger calls = new AtomicInteger();
 
         @Override
         public ApiResponse call(ServerRequest request) throws InterruptedException {
-            ApiResponse answer = leader.server.call(request);
+            ApiResponse response = leader.server.call(request);
             if (request.isWrite() && calls.incrementAndGet() % 2 == 1) {
                 throw new ApiException(ApiException.Kind.UNKNOWN, "the leader changed");
             }
-            return answer;
+            return response;
         }
 
         @Override
@@ -517,15 +525,15 @@ class LeaderForwarderTest {
     }
 
     private long modified(String key) {
-        return leader.ask(get(key, 0, Consistency.DEFAULT)).join().index();
+        return leader.callAsync(get(key, 0, Consistency.DEFAULT)).join().index();
     }
 
     /** A check-and-set that was applied twice would return false the second time. */
     @Test
-    void aWriteWhoseAnswerIsLostIsAppliedOnce() throws Exception {
-        var forgetful = new Forgetful();
-        Transport transport = own(new Transport(() -> "", null));
-        follower.leader = serve(forgetful, transport, "n3");
+    void appliesWriteOnceWhenResponseIsLost() throws Exception {
+        var lossy = new LossyServer();
+        Transport transport = closeAfterTest(new Transport(() -> "", null));
+        follower.leader = serve(lossy, transport, "n3");
         leader.put("counter", "0");
         for (int i = 0; i < 50; i++) {
             long index = modified("counter");
@@ -537,19 +545,19 @@ class LeaderForwarderTest {
                             0,
                             index,
                             null);
-            assertThat(write(sentOn, cas)).isTrue();
+            assertThat(write(forwarder, cas)).isTrue();
         }
-        assertThat(forgetful.calls).hasValue(100);
+        assertThat(lossy.calls).hasValue(100);
     }
 
     /**
      * A retry can reach a server that has applied the write but does not know the new leader yet.
      */
     @Test
-    void anAppliedWriteIsRepeatedUntilSomebodyLeads() {
+    void retryOfAppliedWriteFailsUntilLeaderIsElected() {
         var create = new KvWrite(KvWrite.Verb.CAS, "a", new byte[0], 0, 0, null);
         var id = new RequestId("c1", 1, 1);
-        ScopedValue.CallableOp<Boolean, RuntimeException> sent = () -> write(sentOn, create);
+        ScopedValue.CallableOp<Boolean, RuntimeException> sent = () -> write(forwarder, create);
         assertThat(WriteContext.as(id, sent)).isTrue();
         leader.consensus.depose();
         assertThatThrownBy(() -> WriteContext.as(id, () -> write(leader.server, create)))
@@ -559,10 +567,10 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void randomBytesChangeNothing() {
-        Transport asker = own(new Transport(() -> "", null));
+    void randomFramesDoNotChangeState() {
+        Transport clientTransport = closeAfterTest(new Transport(() -> "", null));
         PeerDialer peer =
-                asker.dial(
+                clientTransport.dial(
                         "",
                         RpcProtocols.lanClient("c1", connection -> {}),
                         () -> followerAddress,
@@ -577,19 +585,19 @@ class LeaderForwarderTest {
                 await().until(() -> peer.connection() != null);
             }
             PeerConnection peerConnection = peer.connection();
-            byte[] answer =
+            byte[] response =
                     peerConnection == null
                             ? null
                             : peerConnection
                                     .call((byte) random.nextInt(6), body, 5000, 100)
                                     .exceptionally(error -> null)
                                     .join();
-            assertThat(answer == null || answer.length < 200 + body.length)
+            assertThat(response == null || response.length < 200 + body.length)
                     .as("seed %d", seed)
                     .isTrue();
         }
         assertThat(leader.consensus.index()).as("seed %d", seed).isEqualTo(before);
-        assertThat(write(sentOn, set("a", "1"))).isTrue();
+        assertThat(write(forwarder, set("a", "1"))).isTrue();
     }
 
     @Test
@@ -600,11 +608,11 @@ class LeaderForwarderTest {
                         CatalogEndpoint.SERVICE,
                         "web",
                         Map.of("tag", Collections.nCopies(200, "some-tag")));
-        assertThat(sentOn.call(small).status()).isEqualTo(200);
+        assertThat(forwarder.call(small).status()).isEqualTo(200);
         try (var _ = ClientQuota.FORWARDED_REQUESTS.acquire("flooder", Long.MAX_VALUE)) {
-            var delayed = new TestServer.Pending(() -> sentOn.call(large.withClient("flooder")));
-            assertThat(sentOn.call(large.withClient("other")).status()).isEqualTo(200);
-            assertThat(sentOn.call(small.withClient("flooder")).status()).isEqualTo(200);
+            var delayed = new TestServer.Pending(() -> forwarder.call(large.withClient("flooder")));
+            assertThat(forwarder.call(large.withClient("other")).status()).isEqualTo(200);
+            assertThat(forwarder.call(small.withClient("flooder")).status()).isEqualTo(200);
             assertThatThrownBy(delayed::join)
                     .hasMessageContaining("Too many concurrent large requests");
         }

@@ -109,7 +109,7 @@ class RequestLimitsTest {
     }
 
     private static ServerRequest read(String method, String name, String... params) {
-        return TestServer.question(method, name, 0, Duration.ZERO, params).withToken("root");
+        return TestServer.query(method, name, 0, Duration.ZERO, params).withToken("root");
     }
 
     /** Builds a write request. Single quotes in {@code json} stand for double quotes. */
@@ -382,7 +382,7 @@ class RequestLimitsTest {
                 "root",
                 () -> {
                     byte[] archive =
-                            TestServer.get(test.ask(SnapshotEndpoint.save().streamed(false)))
+                            TestServer.get(test.callAsync(SnapshotEndpoint.save().streamed(false)))
                                     .body();
                     try {
                         new RestoreUploader(test.server).run(new ByteArrayInputStream(archive));

@@ -11,26 +11,27 @@ import registry.rpc.ServerRequest;
 import registry.server.kv.KvEndpoint;
 
 class ResponseCacheTest {
-    private static ServerRequest question(String name, Map<String, List<String>> params) {
+    private static ServerRequest request(String name, Map<String, List<String>> params) {
         return ServerRequest.of(KvEndpoint.GET, name, params);
     }
 
-    private static ApiResponse answer(int bytes) {
+    private static ApiResponse response(int bytes) {
         return ApiResponse.json(new byte[bytes]);
     }
 
     @Test
-    void anAnswerIsGoodForItsIndexAndItsQuestionAlone() {
+    void hitRequiresSameRequestAndIndex() {
         var cache = new ResponseCache(1 << 20);
-        ApiResponse answer = answer(1);
-        cache.put(question("a", Map.of("tag", List.of("x"))), null, 5, answer);
-        assertThat(cache.get(question("a", Map.of("tag", List.of("x"))), null, 5)).isSameAs(answer);
-        assertThat(cache.get(question("a", Map.of("tag", List.of("x"))), null, 6)).isNull();
-        assertThat(cache.get(question("a", Map.of("tag", List.of("y"))), null, 5)).isNull();
-        assertThat(cache.get(question("a", Map.of()), null, 5)).isNull();
-        assertThat(cache.get(question("b", Map.of("tag", List.of("x"))), null, 5)).isNull();
+        ApiResponse response = response(1);
+        cache.put(request("a", Map.of("tag", List.of("x"))), null, 5, response);
+        assertThat(cache.get(request("a", Map.of("tag", List.of("x"))), null, 5))
+                .isSameAs(response);
+        assertThat(cache.get(request("a", Map.of("tag", List.of("x"))), null, 6)).isNull();
+        assertThat(cache.get(request("a", Map.of("tag", List.of("y"))), null, 5)).isNull();
+        assertThat(cache.get(request("a", Map.of()), null, 5)).isNull();
+        assertThat(cache.get(request("b", Map.of("tag", List.of("x"))), null, 5)).isNull();
         cache.clear();
-        assertThat(cache.get(question("a", Map.of("tag", List.of("x"))), null, 5)).isNull();
+        assertThat(cache.get(request("a", Map.of("tag", List.of("x"))), null, 5)).isNull();
     }
 
     @Test
@@ -42,26 +43,26 @@ class ResponseCacheTest {
                     IntStream.range(0, 10)
                             .mapToObj(i ->
                                     inName
-                                            ? question(i + large, Map.of())
-                                            : question("a", Map.of("tag", List.of(i + large))))
+                                            ? request(i + large, Map.of())
+                                            : request("a", Map.of("tag", List.of(i + large))))
                             .toList();
-            requests.forEach(request -> cache.put(request, null, 1, answer(1)));
+            requests.forEach(request -> cache.put(request, null, 1, response(1)));
             assertThat(cache.get(requests.getFirst(), null, 1)).isNull();
             assertThat(cache.get(requests.getLast(), null, 1)).isNotNull();
         }
     }
 
     @Test
-    void bytesAreBounded() {
+    void evictsEntriesBeyondSizeLimit() {
         var cache = new ResponseCache(100_000);
         for (int i = 0; i < 100; i++) {
-            cache.put(question("q" + i % 20, Map.of()), null, i, answer(20_000));
+            cache.put(request("q" + i % 20, Map.of()), null, i, response(20_000));
         }
-        assertThat(cache.get(question("q15", Map.of()), null, 95)).isNull();
+        assertThat(cache.get(request("q15", Map.of()), null, 95)).isNull();
         for (int i = 96; i < 100; i++) {
-            assertThat(cache.get(question("q" + i % 20, Map.of()), null, i)).isNotNull();
+            assertThat(cache.get(request("q" + i % 20, Map.of()), null, i)).isNotNull();
         }
-        cache.put(question("big", Map.of()), null, 1, answer(90_000));
-        assertThat(cache.get(question("big", Map.of()), null, 1)).isNull();
+        cache.put(request("big", Map.of()), null, 1, response(90_000));
+        assertThat(cache.get(request("big", Map.of()), null, 1)).isNull();
     }
 }

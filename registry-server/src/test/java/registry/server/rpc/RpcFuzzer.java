@@ -72,7 +72,7 @@ public final class RpcFuzzer {
                 "{\"ExpirationTTL\":\"1h\",\"ServiceIdentities\":[{\"ServiceName\":\"s\"}]}");
         add(ServerRequest.of(TxnEndpoint.READ).withBody(TXN.replace("set", "get").getBytes(UTF_8)));
         add(
-                TestServer.question(
+                TestServer.query(
                         "GET /v1/health/service/",
                         "s",
                         0,
@@ -98,19 +98,19 @@ public final class RpcFuzzer {
         decode(() -> RpcCodec.decodeResponse(input, _ -> {}));
         decode(() -> RpcCodec.status(input));
         decode(() -> RpcCodec.chunk(input));
-        RpcCodec.RpcRequest ask = decode(() -> RpcCodec.RpcRequest.of(input, ServerRoutes::find));
-        if (ask == null) {
+        RpcCodec.RpcRequest frame = decode(() -> RpcCodec.RpcRequest.of(input, ServerRoutes::find));
+        if (frame == null) {
             return;
         }
         try {
-            TEST.server.call(ask.request().waiting(0, Duration.ZERO).streamed(false));
+            TEST.server.call(frame.request().waiting(0, Duration.ZERO).streamed(false));
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.INTERNAL) {
                 throw e;
             }
             return;
         }
-        if (ask.request().isWrite()) {
+        if (frame.request().isWrite()) {
             synchronized (TEST.consensus) {
                 TEST.consensus.applier().snapshot().writeTo(OutputStream.nullOutputStream());
                 TEST.consensus.applier().load(new ByteArrayInputStream(initialState));

@@ -33,7 +33,7 @@ class SessionEndpointTest {
     }
 
     private String create(String behavior, String ttl, long lockDelay, String... checks) {
-        return test.begin(
+        return test.createSession(
                 new Session("", "", "x", lockDelay, behavior, ttl, List.of(checks), null, 0, 0));
     }
 
@@ -41,16 +41,16 @@ class SessionEndpointTest {
         return test.kv(new KvWrite(verb, key, "v".getBytes(UTF_8), 0, 0, session));
     }
 
-    private boolean lives(String session) {
+    private boolean exists(String session) {
         return !test.text("GET /v1/session/info/", session).equals("[]");
     }
 
-    private void pass(Duration time) {
+    private void advanceClock(Duration time) {
         test.nanos.addAndGet(time.toNanos());
     }
 
     @Test
-    void aLockHasOneHolderUntilItIsReleased() {
+    void lockHasOneHolderUntilReleased() {
         String a = create("", "", 0);
         String b = create("", "", 0);
         assertThat(kv(Verb.LOCK, "k", a)).isTrue();
@@ -65,16 +65,16 @@ class SessionEndpointTest {
     }
 
     @Test
-    void aLockOutlivesItsHolderForTheLockDelay() {
+    void lockDelayBlocksAcquisitionAfterSessionIsDestroyed() {
         String a = create("", "", 5 * SECOND);
         String b = create("", "", 0);
         kv(Verb.LOCK, "k", a);
         test.session("destroy", a);
         assertThat(test.text("GET /v1/kv/", "k")).doesNotContain("Session");
         assertThat(kv(Verb.LOCK, "k", b)).isFalse();
-        pass(Duration.ofMillis(4_999));
+        advanceClock(Duration.ofMillis(4_999));
         assertThat(kv(Verb.LOCK, "k", b)).isFalse();
-        pass(Duration.ofMillis(1));
+        advanceClock(Duration.ofMillis(1));
         assertThat(kv(Verb.LOCK, "k", b)).isTrue();
     }
 
@@ -98,15 +98,15 @@ class SessionEndpointTest {
                 releasedByCheck
                         ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
                         : test.session("destroy", holder));
-        pass(Duration.ofSeconds(27));
+        advanceClock(Duration.ofSeconds(27));
         CompletableFuture<Boolean> acquiredDuringStall = propose(() -> kv(Verb.LOCK, "k", rival));
 
         test.consensus.resume();
 
         assertThat(acquiredDuringStall.join()).isFalse();
-        pass(Duration.ofMillis(14_999));
+        advanceClock(Duration.ofMillis(14_999));
         assertThat(kv(Verb.LOCK, "k", rival)).isFalse();
-        pass(Duration.ofMillis(1));
+        advanceClock(Duration.ofMillis(1));
         assertThat(kv(Verb.LOCK, "k", rival)).isTrue();
     }
 
@@ -117,75 +117,75 @@ class SessionEndpointTest {
         kv(Verb.LOCK, "k", holder);
         test.consensus.stall();
         propose(() -> test.session("destroy", holder));
-        pass(Duration.ofSeconds(27));
+        advanceClock(Duration.ofSeconds(27));
         propose(() -> test.put("advances the cluster time", ""));
         test.consensus.depose();
         test.consensus.resume();
 
         test.consensus.elect();
 
-        pass(Duration.ofMillis(14_999));
+        advanceClock(Duration.ofMillis(14_999));
         assertThat(kv(Verb.LOCK, "k", rival)).isFalse();
-        pass(Duration.ofMillis(1));
+        advanceClock(Duration.ofMillis(1));
         assertThat(kv(Verb.LOCK, "k", rival)).isTrue();
     }
 
     @Test
     void slowCreationAndRenewalCountTheirTtlFromTheResponse() {
-        awaitLeaderDuties();
+        awaitLeaderTasks();
         String renewed = create("", "10s", 0);
         String abandoned = create("", "10s", 0);
         test.consensus.stall();
         CompletableFuture<String> renewal = propose(() -> test.session("renew", renewed));
         CompletableFuture<String> creation = propose(() -> create("", "10s", 0));
-        pass(Duration.ofSeconds(27));
+        advanceClock(Duration.ofSeconds(27));
         await().alias("expiry proposed").until(() -> test.consensus.uncommitted() == 3);
 
         test.consensus.resume();
 
         assertThat(renewal.join()).contains(renewed);
         String created = creation.join();
-        assertThat(lives(abandoned)).isFalse();
-        pass(Duration.ofMillis(19_999));
-        awaitLeaderDuties();
-        assertThat(List.of(renewed, created)).allMatch(this::lives);
-        pass(Duration.ofMillis(1));
-        await().until(() -> !lives(renewed) && !lives(created));
+        assertThat(exists(abandoned)).isFalse();
+        advanceClock(Duration.ofMillis(19_999));
+        awaitLeaderTasks();
+        assertThat(List.of(renewed, created)).allMatch(this::exists);
+        advanceClock(Duration.ofMillis(1));
+        await().until(() -> !exists(renewed) && !exists(created));
     }
 
     @Test
-    void keysGoWithASessionThatDeletes() {
+    void deleteBehaviorRemovesLockedKeys() {
         String a = create("delete", "", 0);
         kv(Verb.LOCK, "k", a);
-        var watcher = test.park("GET /v1/kv/", "k", test.index("GET /v1/kv/", "k"));
+        var watcher = test.startBlockingQuery("GET /v1/kv/", "k", test.index("GET /v1/kv/", "k"));
         test.session("destroy", a);
         assertThat(TestServer.get(watcher).found()).isFalse();
     }
 
     @Test
-    void sessionsEndWithTheirCheckAndTheirNodeInTheSameStep() {
+    void invalidatesSessionsAtomicallyWithCheckFailureOrNodeRemoval() {
         String bound = create("", "", 0, "c");
         String free = create("", "", 0);
         kv(Verb.LOCK, "k", bound);
         kv(Verb.LOCK, "l", free);
         test.register(
                 "{\"Node\":\"x\",\"Address\":\"10.0.0.1\",\"Checks\":[{\"CheckID\":\"c\",\"Name\":\"c\",\"Status\":\"critical\"}]}");
-        assertThat(lives(bound)).isFalse();
-        assertThat(lives(free)).isTrue();
+        assertThat(exists(bound)).isFalse();
+        assertThat(exists(free)).isTrue();
         long index = test.index("GET /v1/kv/", "k");
         assertThat(index)
                 .isEqualTo(test.index("GET /v1/session/list", ""))
                 .isEqualTo(test.index("GET /v1/health/node/", "x"));
-        var watcher = test.park("GET /v1/kv/", "l", test.index("GET /v1/kv/", "l"));
+        var watcher = test.startBlockingQuery("GET /v1/kv/", "l", test.index("GET /v1/kv/", "l"));
         test.deregister("{\"Node\":\"x\"}");
         assertThat(TestServer.get(watcher).index())
                 .isEqualTo(test.index("GET /v1/session/list", ""))
                 .isEqualTo(test.index("GET /v1/catalog/nodes", ""));
-        assertThat(lives(free)).isFalse();
+        assertThat(exists(free)).isFalse();
     }
 
     /** Waits until every leader task has run at least once. */
-    private void awaitLeaderDuties() {
+    private void awaitLeaderTasks() {
         for (int i = 0; i < 2; i++) {
             String member = "m" + UUID.randomUUID();
             test.members.put(member, "10.0.0.2", 0, MembershipView.State.ALIVE);
@@ -195,16 +195,16 @@ class SessionEndpointTest {
     }
 
     @Test
-    void aSessionEndsWhenItsTimeIsUpTwiceAndNotBefore() {
-        awaitLeaderDuties();
+    void expiresSessionAfterExactlyTwiceItsTtl() {
+        awaitLeaderTasks();
         String a = create("", "10s", 0);
-        pass(Duration.ofMillis(19_999));
+        advanceClock(Duration.ofMillis(19_999));
         assertThat(test.session("renew", a)).contains(a);
-        pass(Duration.ofMillis(19_999));
+        advanceClock(Duration.ofMillis(19_999));
         test.put("any", "command");
-        assertThat(lives(a)).isTrue();
-        pass(Duration.ofMillis(1));
-        await().atMost(Duration.ofSeconds(5)).until(() -> !lives(a));
+        assertThat(exists(a)).isTrue();
+        advanceClock(Duration.ofMillis(1));
+        await().atMost(Duration.ofSeconds(5)).until(() -> !exists(a));
         assertThatThrownBy(() -> test.session("renew", a))
                 .hasMessage("Session id '" + a + "' not found");
     }

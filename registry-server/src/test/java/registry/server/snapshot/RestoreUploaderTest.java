@@ -35,22 +35,23 @@ class RestoreUploaderTest {
     @TempDir private Path dir;
 
     /** Returns the response to each test query, with indexes removed. */
-    private static Map<ServerRequest, String> answers(TestServer test) {
-        var answers = new LinkedHashMap<ServerRequest, String>();
-        for (ServerRequest request : RandomWrites.questions()) {
-            ApiResponse reply = TestServer.get(test.ask(request));
-            answers.put(
+    private static Map<ServerRequest, String> responses(TestServer test) {
+        var responses = new LinkedHashMap<ServerRequest, String>();
+        for (ServerRequest request : RandomWrites.queries()) {
+            ApiResponse reply = TestServer.get(test.callAsync(request));
+            responses.put(
                     request,
                     reply.found()
                             + new String(reply.body(), UTF_8)
                                     .replaceAll("\"(Create|Modify|Lock)Index\":\\d+", ""));
         }
-        return answers;
+        return responses;
     }
 
     private static Map<ServerRequest, Long> indexes(TestServer test) {
         var indexes = new LinkedHashMap<ServerRequest, Long>();
-        RandomWrites.questions().forEach(q -> indexes.put(q, TestServer.get(test.ask(q)).index()));
+        RandomWrites.queries()
+                .forEach(q -> indexes.put(q, TestServer.get(test.callAsync(q)).index()));
         return indexes;
     }
 
@@ -64,12 +65,13 @@ class RestoreUploaderTest {
         return out.toByteArray();
     }
 
-    private static List<byte[]> pieces(byte[] archive, int of) {
-        var pieces = new ArrayList<byte[]>();
-        for (int from = 0; from < archive.length; from += of) {
-            pieces.add(Arrays.copyOfRange(archive, from, Math.min(archive.length, from + of)));
+    private static List<byte[]> split(byte[] archive, int chunkBytes) {
+        var chunks = new ArrayList<byte[]>();
+        for (int from = 0; from < archive.length; from += chunkBytes) {
+            chunks.add(
+                    Arrays.copyOfRange(archive, from, Math.min(archive.length, from + chunkBytes)));
         }
-        return pieces;
+        return chunks;
     }
 
     private static void stage(TestServer test, String restore, int part, byte[] bytes) {
@@ -92,30 +94,31 @@ class RestoreUploaderTest {
         test.consensus.applier().load(new ByteArrayInputStream(out.toByteArray()));
     }
 
-    private record Saved(byte[] archive, Map<ServerRequest, String> answers) {}
+    private record Saved(byte[] archive, Map<ServerRequest, String> responses) {}
 
     @Test
-    void whateverHappensInBetweenTheStateIsTheOldOneOrTheSavedOne() throws Exception {
+    void restoreIsAtomicUnderRandomInterruptions() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         int rounds = Integer.getInteger("registry.property.restores", 40);
         int committed = 0;
-        try (var here = new TestServer(dir.resolve("here"));
-                var there = new TestServer(dir.resolve("there"))) {
+        try (var local = new TestServer(dir.resolve("here"));
+                var other = new TestServer(dir.resolve("there"))) {
             for (int i = 0; i < 300; i++) {
-                RandomWrites.make(there, random);
+                RandomWrites.writeOne(other, random);
             }
             var saved = new ArrayList<Saved>();
             for (int round = 0; round < rounds; round++) {
                 for (int i = random.nextInt(20); i > 0; i--) {
-                    RandomWrites.make(here, random);
+                    RandomWrites.writeOne(local, random);
                 }
                 if (saved.isEmpty() || random.nextInt(3) == 0) {
-                    saved.add(new Saved(save(here), answers(here)));
-                    RandomWrites.make(there, random);
-                    saved.add(new Saved(save(there), answers(there)));
+                    saved.add(new Saved(save(local), responses(local)));
+                    RandomWrites.writeOne(other, random);
+                    saved.add(new Saved(save(other), responses(other)));
                 }
-                if (interrupted(here, saved.get(random.nextInt(saved.size())), random)) {
+                if (restoreWithInterruption(
+                        local, saved.get(random.nextInt(saved.size())), random)) {
                     committed++;
                 }
             }
@@ -128,40 +131,40 @@ class RestoreUploaderTest {
     /**
      * Runs a restore that is interrupted at a random point, and returns whether it was committed.
      */
-    private static boolean interrupted(TestServer test, Saved saved, SplittableRandom random)
-            throws IOException {
-        Map<ServerRequest, String> before = answers(test);
+    private static boolean restoreWithInterruption(
+            TestServer test, Saved saved, SplittableRandom random) throws IOException {
+        Map<ServerRequest, String> before = responses(test);
         Map<ServerRequest, Long> indexes = indexes(test);
         Map<ServerRequest, TestServer.Pending> parked = new LinkedHashMap<>();
-        indexes.forEach((q, index) -> parked.put(q, test.ask(q.waiting(index, q.maxWait()))));
+        indexes.forEach((q, index) -> parked.put(q, test.callAsync(q.waiting(index, q.maxWait()))));
         String id = "r" + random.nextInt(1_000_000);
-        List<byte[]> pieces = pieces(saved.archive, 100 + random.nextInt(400));
-        int cut = random.nextInt(pieces.size() * 2);
-        for (int part = 0; part < Math.min(cut, pieces.size()); part++) {
-            stage(test, id, part, pieces.get(part));
+        List<byte[]> chunks = split(saved.archive, 100 + random.nextInt(400));
+        int cut = random.nextInt(chunks.size() * 2);
+        for (int part = 0; part < Math.min(cut, chunks.size()); part++) {
+            stage(test, id, part, chunks.get(part));
             if (random.nextInt(4) == 0) {
                 // Simulate a retry after a lost response.
-                stage(test, id, part, pieces.get(part));
+                stage(test, id, part, chunks.get(part));
             }
-            assertThat(answers(test)).isEqualTo(before);
+            assertThat(responses(test)).isEqualTo(before);
         }
         boolean restarted = random.nextBoolean();
         if (restarted) {
             restart(test);
-            assertThat(answers(test)).as("after a restart").isEqualTo(before);
+            assertThat(responses(test)).as("after a restart").isEqualTo(before);
         }
-        if (cut < pieces.size()) {
-            assertThatThrownBy(() -> commit(test, id, pieces.size()))
+        if (cut < chunks.size()) {
+            assertThatThrownBy(() -> commit(test, id, chunks.size()))
                     .isInstanceOf(ApiException.class);
-            assertThat(answers(test)).isEqualTo(before);
+            assertThat(responses(test)).isEqualTo(before);
             test.server.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
             return false;
         }
-        commit(test, id, pieces.size());
-        assertThat(answers(test)).isEqualTo(saved.answers);
+        commit(test, id, chunks.size());
+        assertThat(responses(test)).isEqualTo(saved.responses);
         if (random.nextBoolean()) {
             restart(test);
-            assertThat(answers(test)).as("after a restart").isEqualTo(saved.answers);
+            assertThat(responses(test)).as("after a restart").isEqualTo(saved.responses);
         }
         long raised = indexes(test).values().iterator().next();
         indexes.values().forEach(index -> assertThat(index).isLessThan(raised));
@@ -173,7 +176,7 @@ class RestoreUploaderTest {
     }
 
     @Test
-    void noKeyCanBeWrittenWithAnIndexOfAnotherHistory() {
+    void casWithIndexFromBeforeRestoreFails() {
         try (var test = new TestServer(dir)) {
             test.put("a", "1");
             long index = test.index("GET /v1/kv/", "a");
@@ -186,7 +189,7 @@ class RestoreUploaderTest {
     }
 
     @Test
-    void aForeignHistoryThatIsFartherRaisesTheBaseForGood() throws Exception {
+    void restoreOfHigherIndexRaisesBasePermanently() throws Exception {
         try (var old = new TestServer(dir.resolve("old"));
                 var fresh = new TestServer(dir.resolve("fresh"))) {
             for (int i = 0; i < 500; i++) {
@@ -205,7 +208,7 @@ class RestoreUploaderTest {
     }
 
     @Test
-    void aTombstoneIsAsOldAsItWas() {
+    void restoredTombstoneKeepsItsAge() {
         try (var test = new TestServer(dir.resolve("old"));
                 var fresh = new TestServer(dir.resolve("fresh"))) {
             test.put("a", "1");
@@ -224,7 +227,7 @@ class RestoreUploaderTest {
 
     /** A new restore must not have to wait for one whose agent has exited. */
     @Test
-    void aRestoreThatBeginsEndsAnother() {
+    void newRestoreCancelsUnfinishedRestore() {
         try (var test = new TestServer(dir)) {
             test.put("a", "1");
             byte[] archive = save(test);
@@ -242,18 +245,18 @@ class RestoreUploaderTest {
     }
 
     @Test
-    void noDamageGoesUnnoticed() throws Exception {
+    void detectsCorruptedAndTruncatedArchives() throws Exception {
         var random = new SplittableRandom(7);
         try (var test = new TestServer(dir)) {
             for (int i = 0; i < 100; i++) {
-                RandomWrites.make(test, random);
+                RandomWrites.writeOne(test, random);
             }
             byte[] archive = save(test);
             var whole = SnapshotArchive.inspect(new ByteArrayInputStream(archive));
             assertThat(whole.tables()).extracting("table").doesNotContain("restore-parts");
-            for (int at = 0; at < archive.length; at++) {
+            for (int position = 0; position < archive.length; position++) {
                 byte[] damaged = archive.clone();
-                damaged[at] ^= (byte) (1 << random.nextInt(8));
+                damaged[position] ^= (byte) (1 << random.nextInt(8));
                 try {
                     // Some bits of the gzip header and of the last compressed byte are
                     // insignificant.
@@ -262,7 +265,7 @@ class RestoreUploaderTest {
                 } catch (IOException e) {
                     assertThat(e).hasMessageStartingWith("failed to ");
                 }
-                byte[] cut = Arrays.copyOf(archive, at);
+                byte[] cut = Arrays.copyOf(archive, position);
                 assertThatThrownBy(() -> SnapshotArchive.inspect(new ByteArrayInputStream(cut)))
                         .isInstanceOf(IOException.class);
             }
@@ -270,7 +273,7 @@ class RestoreUploaderTest {
     }
 
     @Test
-    void whatIsNoArchiveChangesNothing() {
+    void invalidArchiveLeavesStateUnchanged() {
         try (var test = new TestServer(dir)) {
             test.put("a", "1");
             Map<ServerRequest, Long> indexes = indexes(test);
@@ -284,7 +287,7 @@ class RestoreUploaderTest {
 
     /** The mismatch is detected only after all rows have been read into the transaction. */
     @Test
-    void anArchiveOfAnotherChecksumChangesNothing() throws Exception {
+    void checksumMismatchLeavesStateUnchanged() throws Exception {
         try (var old = new TestServer(dir.resolve("old"));
                 var test = new TestServer(dir.resolve("here"))) {
             for (int i = 0; i < 200; i++) {
@@ -308,13 +311,13 @@ class RestoreUploaderTest {
     }
 
     @Test
-    void everyTableIsSavedOrSaidToBeTheClustersOwn() {
-        var carried = new TreeMap<String, Boolean>();
+    void archivesOmitOnlyClusterLocalTables() {
+        var restorable = new TreeMap<String, Boolean>();
         for (TableDef<?> table : Fsm.TABLES) {
-            carried.put(table.name(), table.isRestorable());
+            restorable.put(table.name(), table.isRestorable());
         }
-        carried.values().removeIf(is -> is);
-        assertThat(carried.keySet())
+        restorable.values().removeIf(is -> is);
+        assertThat(restorable.keySet())
                 .containsExactly(
                         "acl-nodes",
                         "health-history",

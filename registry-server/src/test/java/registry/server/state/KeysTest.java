@@ -16,7 +16,7 @@ class KeysTest {
                 "01234567-89ab-cdef-0123-456789abcdeg",
                 "01234567089ab-cdef-0123-456789abcdef"
             })
-    void whatHasAnotherFormIsNoUuid(String id) {
+    void rejectsMalformedUuid(String id) {
         assertThat(Keys.isUuid(id)).isFalse();
         assertThat(Keys.isUuid("01234567-89ab-cdef-0123-456789ABCDEF")).isTrue();
     }

@@ -13,7 +13,7 @@ class StateWatchesTest {
     private final Thread two = new Thread("two");
 
     @Test
-    void aPathWakesWhoWatchesAPrefixOfIt() {
+    void wakesWatchersOfPathPrefixes() {
         stateWatches.register(List.of("kv/a"), one);
         stateWatches.register(List.of("kv/abc"), two);
         stateWatches.fire(List.of("kv/b", "kv", "kv/ab"));
@@ -23,7 +23,7 @@ class StateWatchesTest {
     }
 
     @Test
-    void aWaiterIsWokenOncePerRegistration() {
+    void wakesWaiterOncePerRegistration() {
         stateWatches.register(List.of("a"), one);
         stateWatches.fire(List.of("a", "ab"));
         stateWatches.fire(List.of("a"));
@@ -34,7 +34,7 @@ class StateWatchesTest {
     }
 
     @Test
-    void nothingIsLeftOfWhoIsGone() {
+    void deregisterRemovesWaiterAndEmptyBuckets() {
         stateWatches.register(List.of("a", "bb"), one);
         stateWatches.register(List.of("a"), two);
         stateWatches.deregister(List.of("a", "bb"), one);
@@ -46,7 +46,7 @@ class StateWatchesTest {
     }
 
     @Test
-    void allAreWokenTogether() {
+    void wakeAllWakesEveryWaiter() {
         stateWatches.register(List.of("a", "b"), one);
         stateWatches.register(List.of("c"), two);
         stateWatches.wakeAll();

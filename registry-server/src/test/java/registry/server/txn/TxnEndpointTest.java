@@ -42,19 +42,19 @@ class TxnEndpointTest {
         return result.errors().stream().map(Failure::what).toList();
     }
 
-    private static String kv(String verb, String key, String... members) {
-        String more = List.of(members).stream().map(m -> "," + m).collect(Collectors.joining());
+    private static String kv(String verb, String key, String... fields) {
+        String more = List.of(fields).stream().map(m -> "," + m).collect(Collectors.joining());
         return "{'KV':{'Verb':'%s','Key':'%s'%s}}".formatted(verb, key, more);
     }
 
     private String session(String behavior, Duration lockDelay) {
         test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
-        return test.begin(
+        return test.createSession(
                 new Session("", "", "n", lockDelay.toNanos(), behavior, "", List.of(), null, 0, 0));
     }
 
     @Test
-    void stepsSeeWhatThoseBeforeHaveMadeAndAllHaveOneIndex() {
+    void operationsSeeEarlierChangesAndShareOneIndex() {
         TxnResult result =
                 apply(
                         kv("set", "a", "'Value':'YQ=='", "'Flags':7"),
@@ -86,11 +86,13 @@ class TxnEndpointTest {
     }
 
     @Test
-    void nothingIsDoneAndNobodyWokenWhenAnyStepCannotBeDone() {
+    void rollsBackWithoutWakingWatchersWhenOperationFails() {
         test.put("k", "old");
         long index = test.index("GET /v1/kv/", "k");
-        var watcher = test.park("GET /v1/kv/", "k", index);
-        var nodes = test.park("GET /v1/catalog/nodes", "", test.index("GET /v1/catalog/nodes", ""));
+        var watcher = test.startBlockingQuery("GET /v1/kv/", "k", index);
+        var nodes =
+                test.startBlockingQuery(
+                        "GET /v1/catalog/nodes", "", test.index("GET /v1/catalog/nodes", ""));
         TxnResult result =
                 apply(
                         kv("set", "k", "'Value':'YQ=='"),
@@ -113,7 +115,7 @@ class TxnEndpointTest {
     }
 
     @Test
-    void locksInATransaction() {
+    void supportsLockOperations() {
         String one = session("release", Duration.ofSeconds(5));
         String other = session("release", Duration.ZERO);
         String lock = "'Session':'" + one + "'";
@@ -140,7 +142,7 @@ class TxnEndpointTest {
     }
 
     @Test
-    void whatFollowsFromAStepIsThereForTheNext() {
+    void cascadingDeletesAreVisibleToNextOperation() {
         String holder = session("delete", Duration.ofSeconds(5));
         assertThat(test.kv(new KvWrite(KvWrite.Verb.LOCK, "k", new byte[] {1}, 0, 0, holder)))
                 .isTrue();
@@ -157,7 +159,7 @@ class TxnEndpointTest {
     }
 
     @Test
-    void readsComeFromOneStateAndWriteNothing() {
+    void readOnlyTransactionReturnsRowsAndRejectsWrites() {
         assertThat(read().results()).isEmpty();
         assertThat(read("{}").results()).isEmpty();
         assertThat(read(kv("get-or-empty", "no")).results())
@@ -169,17 +171,17 @@ class TxnEndpointTest {
         assertThat(result.results())
                 .extracting(row -> text(row.kv().value()))
                 .containsExactly("v", "");
-        var refused =
-                test.ask(
-                        TestServer.question(
+        var rejected =
+                test.callAsync(
+                        TestServer.query(
                                 TxnEndpoint.READ.name(), json(kv("set", "k")), 0, Duration.ZERO));
-        assertThat(refused).isCompletedExceptionally();
+        assertThat(rejected).isCompletedExceptionally();
         assertThat(test.index("GET /v1/kv/", "k")).isEqualTo(index);
     }
 
     /** A request of a few hundred bytes must not make every server buffer gigabytes of results. */
     @Test
-    void whoReadsMuchDoesNotWriteWithIt() {
+    void limitsResultSizeOfWriteTransaction() {
         String[] ops = new String[128];
         Arrays.fill(ops, kv("get-tree", "t/"));
         for (int n = 0; n < 10; n++) {

@@ -329,7 +329,9 @@ class HealthEvaluatorTest {
     private String headlineAfterReport(String problem, String services) {
         String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
         if (session.isEmpty()) {
-            session = test.begin(new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
+            session =
+                    test.createSession(
+                            new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
         }
         test.kv(
                 new KvWrite(

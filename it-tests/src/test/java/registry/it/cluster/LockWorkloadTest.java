@@ -4,36 +4,38 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import registry.it.cluster.Locks.Hold;
+import registry.it.cluster.LockWorkload.Hold;
 
-final class LocksTest {
+final class LockWorkloadTest {
     @Test
-    void oneAfterTheOtherIsRight() {
-        assertThat(Locks.violations(List.of(hold(0, 10, 5, false), hold(11, 20, 6, false))))
+    void acceptsSequentialHolders() {
+        assertThat(LockWorkload.violations(List.of(hold(0, 10, 5, false), hold(11, 20, 6, false))))
                 .isEmpty();
-        assertThat(Locks.violations(List.of(hold(0, 10, 5, true), hold(1_010, 1_020, 9, false))))
+        assertThat(
+                        LockWorkload.violations(
+                                List.of(hold(0, 10, 5, true), hold(1_010, 1_020, 9, false))))
                 .isEmpty();
     }
 
     @Test
-    void twoAtOnceAreFound() {
-        assertThat(Locks.violations(List.of(hold(0, 10, 5, false), hold(9, 20, 6, false))))
+    void reportsOverlappingHolders() {
+        assertThat(LockWorkload.violations(List.of(hold(0, 10, 5, false), hold(9, 20, 6, false))))
                 .singleElement()
                 .asString()
                 .contains("at the same time");
     }
 
     @Test
-    void aTokenThatDoesNotGrowIsFound() {
-        assertThat(Locks.violations(List.of(hold(0, 10, 5, false), hold(11, 20, 5, false))))
+    void reportsFencingTokenThatDoesNotIncrease() {
+        assertThat(LockWorkload.violations(List.of(hold(0, 10, 5, false), hold(11, 20, 5, false))))
                 .singleElement()
                 .asString()
                 .contains("did not increase");
     }
 
     @Test
-    void aLockDelayThatIsCutShortIsFound() {
-        assertThat(Locks.violations(List.of(hold(0, 10, 5, true), hold(900, 910, 6, false))))
+    void reportsAcquisitionDuringLockDelay() {
+        assertThat(LockWorkload.violations(List.of(hold(0, 10, 5, true), hold(900, 910, 6, false))))
                 .singleElement()
                 .asString()
                 .contains("during the lock-delay");

@@ -35,7 +35,7 @@ import registry.it.cluster.DiscoveryChecker.Source;
  * listener in this JVM, so the test knows which instances are alive. Call it from the test's thread
  * only.
  */
-final class Discovery extends Workload {
+final class DiscoveryWorkload extends Workload {
     private static final int PORT = 8080;
 
     /** The value of the {@code service} configuration key that every node needs. */
@@ -69,7 +69,7 @@ final class Discovery extends Workload {
     private long expectedSince;
 
     /** Creates the workload. See {@link DiscoveryChecker#DiscoveryChecker} for the durations. */
-    Discovery(Cluster cluster, Duration deadline, Duration ageTolerance) {
+    DiscoveryWorkload(Cluster cluster, Duration deadline, Duration ageTolerance) {
         super(QUERY_TIMEOUT.multipliedBy(2));
         this.cluster = cluster;
         this.deadline = deadline;
@@ -77,11 +77,12 @@ final class Discovery extends Workload {
         for (Node node : cluster.nodes()) {
             checker.addInstance(node.address());
             for (Query query : Query.values()) {
-                caller(node.client().agent(), client -> query(node, client, query));
+                addWorker(node.client().agent(), client -> query(node, client, query));
             }
         }
         cluster.servers()
-                .forEach(server -> caller(server.client().agent(), Discovery::advanceIndex));
+                .forEach(server ->
+                        addWorker(server.client().agent(), DiscoveryWorkload::advanceIndex));
     }
 
     long responses() {
@@ -90,7 +91,8 @@ final class Discovery extends Workload {
 
     /** Starts every instance that is not alive. */
     void startInstances() {
-        cluster.nodes().forEach(node -> liveInstances.computeIfAbsent(node, Discovery::listen));
+        cluster.nodes()
+                .forEach(node -> liveInstances.computeIfAbsent(node, DiscoveryWorkload::listen));
     }
 
     /** Stops the node's instance, as if its process had crashed. */

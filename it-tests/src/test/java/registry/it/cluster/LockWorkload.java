@@ -27,23 +27,23 @@ import registry.common.client.RegistryClient;
  *   <li>no session acquires the lock during the lock-delay that follows a session invalidation.
  * </ul>
  */
-final class Locks extends Workload {
-    private static final Duration PATIENCE = Duration.ofSeconds(4);
+final class LockWorkload extends Workload {
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
     private static final Duration TTL = Duration.ofSeconds(10);
     private static final Duration LOCK_DELAY = Duration.ofSeconds(1);
-    private static final long LONGEST_HOLD_MILLIS = 100;
-    private static final int ONE_IS_DESTROYED_OF = 4;
-    private static final int ONE_RUNS_OUT_OF = 400;
-    private static final String SESSION =
+    private static final long MAX_HOLD_MILLIS = 100;
+    private static final int DESTROY_ONE_IN = 4;
+    private static final int EXPIRE_ONE_IN = 400;
+    private static final String SESSION_REQUEST =
             """
             {"Name": "locks", "TTL": "10s", "LockDelay": "1s", "NodeChecks": []}
             """;
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final String key;
-    private final Duration pace;
+    private final Duration retryDelay;
     private final List<Hold> holds = Collections.synchronizedList(new ArrayList<>());
-    private final AtomicLong numbers = new AtomicLong();
+    private final AtomicLong sequence = new AtomicLong();
     private final AtomicLong invalidated = new AtomicLong();
 
     /**
@@ -58,27 +58,33 @@ final class Locks extends Workload {
      *     be read
      * @param destroyed whether the period ended because the session was destroyed or left to expire
      */
-    record Hold(String session, long asked, long from, long until, long token, boolean destroyed) {}
+    record Hold(
+            String session,
+            long requestedAt,
+            long from,
+            long until,
+            long token,
+            boolean destroyed) {}
 
     /** The way in which a worker gives up the lock. */
-    private enum Ending {
+    private enum ReleaseMode {
         RELEASED,
         DESTROYED,
-        RUN_OUT
+        EXPIRED
     }
 
     /** The state that a worker keeps between iterations. */
-    private static final class Caller {
+    private static final class WorkerState {
         private final Random random;
         private @Nullable String session;
 
         /** The earliest time at which the session's TTL can expire. */
-        private long sureUntil;
+        private long validUntilNanos;
 
         /** A session that may still hold the lock after a failed request, and must be destroyed. */
-        private @Nullable String abandoned;
+        private @Nullable String abandonedSession;
 
-        Caller(Random random) {
+        WorkerState(Random random) {
             this.random = random;
         }
     }
@@ -89,13 +95,13 @@ final class Locks extends Workload {
      * @param name the name of the lock; workloads with different names are independent
      * @param retryDelay the pause after a failed attempt to acquire the lock
      */
-    Locks(String name, List<URI> agents, long seed, Duration pace) {
-        super(PATIENCE.multipliedBy(4));
+    LockWorkload(String name, List<URI> agents, long seed, Duration retryDelay) {
+        super(REQUEST_TIMEOUT.multipliedBy(4));
         key = "/v1/kv/lock/" + name;
-        this.pace = pace;
+        this.retryDelay = retryDelay;
         for (int i = 0; i < agents.size(); i++) {
-            var caller = new Caller(new Random(seed + i));
-            caller(agents.get(i), client -> compete(client, caller));
+            var worker = new WorkerState(new Random(seed + i));
+            addWorker(agents.get(i), client -> compete(client, worker));
         }
     }
 
@@ -110,28 +116,28 @@ final class Locks extends Workload {
         return invalidated.get();
     }
 
-    private void compete(RegistryClient client, Caller caller) throws InterruptedException {
+    private void compete(RegistryClient client, WorkerState worker) throws InterruptedException {
         try {
-            if (caller.abandoned != null) {
-                put(client, "/v1/session/destroy/" + caller.abandoned, "");
-                caller.abandoned = null;
+            if (worker.abandonedSession != null) {
+                put(client, "/v1/session/destroy/" + worker.abandonedSession, "");
+                worker.abandonedSession = null;
             }
-            String session = session(client, caller);
-            long asked = System.nanoTime();
-            String value = "h" + numbers.incrementAndGet();
+            String session = ensureSession(client, worker);
+            long requestedAt = System.nanoTime();
+            String value = "h" + sequence.incrementAndGet();
             if (!put(client, key + "?acquire=" + session, value).equals("true")) {
-                LockSupport.parkNanos(pace.toNanos());
+                LockSupport.parkNanos(retryDelay.toNanos());
                 return;
             }
-            hold(client, caller, session, asked);
-        } catch (IOException unanswered) {
+            hold(client, worker, session, requestedAt);
+        } catch (IOException e) {
             // The outcome is unknown, so the session may hold the lock. Destroy it in the next
             // iteration.
-            if (caller.session != null) {
-                caller.abandoned = caller.session;
-                caller.session = null;
+            if (worker.session != null) {
+                worker.abandonedSession = worker.session;
+                worker.session = null;
             }
-            LockSupport.parkNanos(pace.toNanos());
+            LockSupport.parkNanos(retryDelay.toNanos());
         }
     }
 
@@ -139,83 +145,85 @@ final class Locks extends Workload {
      * Returns a session with at least half of its TTL remaining, creating or renewing it if
      * necessary.
      */
-    private static String session(RegistryClient client, Caller caller)
+    private static String ensureSession(RegistryClient client, WorkerState worker)
             throws IOException, InterruptedException {
         long now = System.nanoTime();
-        String session = caller.session;
+        String session = worker.session;
         if (session == null) {
-            session = create(client);
-            caller.session = session;
-            caller.sureUntil = now + TTL.toNanos();
-        } else if (caller.sureUntil - now < TTL.toNanos() / 2) {
+            session = createSession(client);
+            worker.session = session;
+            worker.validUntilNanos = now + TTL.toNanos();
+        } else if (worker.validUntilNanos - now < TTL.toNanos() / 2) {
             put(client, "/v1/session/renew/" + session, "");
-            caller.sureUntil = now + TTL.toNanos();
+            worker.validUntilNanos = now + TTL.toNanos();
         }
         return session;
     }
 
-    private void hold(RegistryClient client, Caller caller, String session, long asked)
+    private void hold(RegistryClient client, WorkerState worker, String session, long requestedAt)
             throws IOException, InterruptedException {
         long from = System.nanoTime();
-        long token = token(client, session);
-        LockSupport.parkNanos(caller.random.nextLong(LONGEST_HOLD_MILLIS) * 1_000_000);
-        Ending ending = ending(caller.random.nextInt(ONE_RUNS_OUT_OF));
-        long until = Math.min(System.nanoTime(), caller.sureUntil);
-        boolean ends = ending != Ending.RELEASED && until > from;
-        holds.add(new Hold(session, asked, from, until, token, ends));
-        if (ends) {
+        long token = readFencingToken(client, session);
+        LockSupport.parkNanos(worker.random.nextLong(MAX_HOLD_MILLIS) * 1_000_000);
+        ReleaseMode releaseMode = releaseMode(worker.random.nextInt(EXPIRE_ONE_IN));
+        long until = Math.min(System.nanoTime(), worker.validUntilNanos);
+        boolean invalidatesSession = releaseMode != ReleaseMode.RELEASED && until > from;
+        holds.add(new Hold(session, requestedAt, from, until, token, invalidatesSession));
+        if (invalidatesSession) {
             invalidated.incrementAndGet();
         }
-        switch (ending) {
+        switch (releaseMode) {
             case DESTROYED -> {
                 put(client, "/v1/session/destroy/" + session, "");
-                caller.session = null;
+                worker.session = null;
             }
-            case RUN_OUT -> caller.session = null;
+            case EXPIRED -> worker.session = null;
             case RELEASED -> {
                 if (!put(client, key + "?release=" + session, "").equals("true")) {
-                    caller.session = null;
+                    worker.session = null;
                 }
             }
         }
     }
 
-    private static Ending ending(int number) {
+    private static ReleaseMode releaseMode(int number) {
         if (number == 0) {
-            return Ending.RUN_OUT;
+            return ReleaseMode.EXPIRED;
         }
-        return number % ONE_IS_DESTROYED_OF == 0 ? Ending.DESTROYED : Ending.RELEASED;
+        return number % DESTROY_ONE_IN == 0 ? ReleaseMode.DESTROYED : ReleaseMode.RELEASED;
     }
 
     /**
      * Returns the fencing token, or 0 if the read fails or the session no longer holds the lock.
      */
-    private long token(RegistryClient client, String session) throws InterruptedException {
+    private long readFencingToken(RegistryClient client, String session)
+            throws InterruptedException {
         try {
-            var answer = client.get(key + "?consistent", PATIENCE);
-            if (answer.status() == 200) {
-                JsonNode pair = JSON.readTree(answer.body()).get(0);
+            var response = client.get(key + "?consistent", REQUEST_TIMEOUT);
+            if (response.status() == 200) {
+                JsonNode pair = JSON.readTree(response.body()).get(0);
                 if (pair.path("Session").asText().equals(session)) {
                     return pair.get("ModifyIndex").asLong();
                 }
             }
-        } catch (IOException unanswered) {
+        } catch (IOException e) {
             // The fencing token is not checked for this holder.
         }
         return 0;
     }
 
-    private static String create(RegistryClient client) throws IOException, InterruptedException {
-        return JSON.readTree(put(client, "/v1/session/create", SESSION)).get("ID").asText();
+    private static String createSession(RegistryClient client)
+            throws IOException, InterruptedException {
+        return JSON.readTree(put(client, "/v1/session/create", SESSION_REQUEST)).get("ID").asText();
     }
 
     private static String put(RegistryClient client, String path, String body)
             throws IOException, InterruptedException {
-        var answer = client.put(path, body.getBytes(UTF_8), PATIENCE);
-        if (answer.status() != 200) {
-            throw new IOException(path + ": " + answer.status() + " " + answer.text());
+        var response = client.put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
+        if (response.status() != 200) {
+            throw new IOException(path + ": " + response.status() + " " + response.text());
         }
-        return answer.text().strip();
+        return response.text().strip();
     }
 
     @Override

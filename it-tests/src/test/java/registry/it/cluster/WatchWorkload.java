@@ -18,15 +18,15 @@ import registry.common.client.RegistryClient;
  * after all watchers have seen the previous value, so a later write cannot hide a lost wakeup. The
  * index that a watcher receives must never decrease.
  */
-final class Watchers extends Workload {
-    private static final Duration WAIT = Duration.ofSeconds(40);
-    private static final Duration PATIENCE = Duration.ofSeconds(44);
-    private static final Duration PAUSE = Duration.ofMillis(5);
-    private static final Duration UNREACHABLE = Duration.ofMillis(50);
+final class WatchWorkload extends Workload {
+    private static final Duration WAIT_TIME = Duration.ofSeconds(40);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(44);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
+    private static final Duration ERROR_BACKOFF = Duration.ofMillis(50);
     private static final String KEY = "/v1/kv/watched";
 
-    private final ActiveFaults weather;
-    private final Duration limit;
+    private final ActiveFaults activeFaults;
+    private final Duration wakeupTimeout;
     private final List<Watcher> watchers = new ArrayList<>();
     private final List<String> violations = Collections.synchronizedList(new ArrayList<>());
     private final AtomicLong written = new AtomicLong();
@@ -36,8 +36,8 @@ final class Watchers extends Workload {
         private final URI agent;
         private final String consistency;
         private long index;
-        private volatile long seen;
-        private volatile boolean accused;
+        private volatile long lastSeenValue;
+        private volatile boolean reported;
 
         Watcher(URI agent, String consistency) {
             this.agent = agent;
@@ -56,18 +56,18 @@ final class Watchers extends Workload {
      * @param wakeupTimeout the time within which every watcher must see a write, measured from its
      *     acknowledgment or from the end of the last fault, whichever is later
      */
-    Watchers(List<URI> agents, ActiveFaults weather, Duration limit) {
+    WatchWorkload(List<URI> agents, ActiveFaults activeFaults, Duration wakeupTimeout) {
         super(Duration.ofMillis(1));
-        this.weather = weather;
-        this.limit = limit;
+        this.activeFaults = activeFaults;
+        this.wakeupTimeout = wakeupTimeout;
         for (URI agent : agents) {
             for (String consistency : List.of("", "&stale")) {
                 var watcher = new Watcher(agent, consistency);
                 watchers.add(watcher);
-                caller(agent, client -> watch(client, watcher));
+                addWorker(agent, client -> watch(client, watcher));
             }
         }
-        caller(agents.getFirst(), this::write);
+        addWorker(agents.getFirst(), this::write);
     }
 
     long rounds() {
@@ -84,53 +84,54 @@ final class Watchers extends Workload {
                 awaitAll(number);
                 return;
             }
-        } catch (IOException unanswered) {
+        } catch (IOException e) {
             // Retry with the same number. Writing the same value twice does not change the key.
         }
-        LockSupport.parkNanos(PAUSE.toNanos());
+        LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
 
     private void awaitAll(long number) {
-        while (isRunning() && watchers.stream().anyMatch(watcher -> watcher.seen < number)) {
+        while (isRunning()
+                && watchers.stream().anyMatch(watcher -> watcher.lastSeenValue < number)) {
             long now = System.nanoTime();
-            if (weather.isCalm()
-                    && now - acknowledgedAt > limit.toNanos()
-                    && now - weather.calmSince() > limit.toNanos()) {
+            if (activeFaults.isFaultFree()
+                    && now - acknowledgedAt > wakeupTimeout.toNanos()
+                    && now - activeFaults.faultFreeSinceNanos() > wakeupTimeout.toNanos()) {
                 watchers.stream()
-                        .filter(watcher -> watcher.seen < number && !watcher.accused)
+                        .filter(watcher -> watcher.lastSeenValue < number && !watcher.reported)
                         .forEach(watcher -> {
-                            watcher.accused = true;
+                            watcher.reported = true;
                             violations.add(
                                     "%s did not see value %d within %s"
-                                            .formatted(watcher, number, limit));
+                                            .formatted(watcher, number, wakeupTimeout));
                         });
                 return;
             }
-            LockSupport.parkNanos(PAUSE.toNanos());
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
         }
     }
 
     private void watch(RegistryClient client, Watcher watcher) throws InterruptedException {
         try {
-            String held =
+            String queryString =
                     "?raw&index=%d&wait=%ds%s"
-                            .formatted(watcher.index, WAIT.toSeconds(), watcher.consistency);
-            var answer = client.get(KEY + held, PATIENCE);
-            long index = answer.index().orElse(-1);
-            if (answer.status() == 200 && index >= 0) {
+                            .formatted(watcher.index, WAIT_TIME.toSeconds(), watcher.consistency);
+            var response = client.get(KEY + queryString, REQUEST_TIMEOUT);
+            long index = response.index().orElse(-1);
+            if (response.status() == 200 && index >= 0) {
                 if (index < watcher.index) {
                     violations.add(
                             "%s: index decreased from %d to %d"
                                     .formatted(watcher, watcher.index, index));
                 }
                 watcher.index = index;
-                watcher.seen = Long.parseLong(answer.text());
+                watcher.lastSeenValue = Long.parseLong(response.text());
                 return;
             }
-        } catch (IOException unanswered) {
+        } catch (IOException e) {
             // Retry with the same index.
         }
-        LockSupport.parkNanos(UNREACHABLE.toNanos());
+        LockSupport.parkNanos(ERROR_BACKOFF.toNanos());
     }
 
     @Override

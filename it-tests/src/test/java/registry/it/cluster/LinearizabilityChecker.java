@@ -23,8 +23,8 @@ import java.util.Set;
  * <p>An operation is <em>indeterminate</em> if it received no response. It may take effect at any
  * time after its invocation, or never.
  */
-final class Linearizability {
-    private static final long MOST_STEPS = 2_000_000;
+final class LinearizabilityChecker {
+    private static final long MAX_STEPS = 2_000_000;
 
     private final List<Operation> operations;
 
@@ -32,54 +32,54 @@ final class Linearizability {
      * For each value, the completed operations that must be linearized while the register has that
      * value.
      */
-    private final Map<String, BitSet> finders = new HashMap<>();
+    private final Map<String, BitSet> observers = new HashMap<>();
 
     /**
      * For each value, the rejected swaps that must be linearized while the register does not have
      * that value.
      */
-    private final Map<String, BitSet> refused = new HashMap<>();
+    private final Map<String, BitSet> rejectedSwaps = new HashMap<>();
 
     /**
      * The expected values of indeterminate swaps that lead, directly or through other such swaps,
      * to an observed value.
      */
-    private final Set<String> leadingOn = new HashSet<>();
+    private final Set<String> prerequisiteValues = new HashSet<>();
 
-    private final Set<Configuration> tried = new HashSet<>();
-    private final BitSet done = new BitSet();
+    private final Set<Configuration> visited = new HashSet<>();
+    private final BitSet linearized = new BitSet();
     private long steps;
 
-    private record Configuration(BitSet done, String value) {}
+    private record Configuration(BitSet linearized, String value) {}
 
     /**
      * One step on the search path.
      *
      * @param forced whether backtracking can skip the alternatives to this step
      */
-    private record Choice(int operation, String before, boolean only) {}
+    private record Choice(int operation, String before, boolean forced) {}
 
-    private Linearizability(List<Operation> history) {
+    private LinearizabilityChecker(List<Operation> history) {
         operations = history.stream().sorted(Comparator.comparingLong(Operation::called)).toList();
         for (int i = 0; i < operations.size(); i++) {
             switch (operations.get(i).action()) {
-                case Operation.Action.Read read -> note(finders, read.value(), i);
+                case Operation.Action.Read read -> addToIndex(observers, read.value(), i);
                 case Operation.Action.Write write -> {}
                 case Operation.Action.Swap swap -> {
                     switch (swap.outcome()) {
-                        case DONE -> note(finders, swap.expected(), i);
-                        case REFUSED -> note(refused, swap.expected(), i);
+                        case APPLIED -> addToIndex(observers, swap.expected(), i);
+                        case REJECTED -> addToIndex(rejectedSwaps, swap.expected(), i);
                         case UNKNOWN -> {}
                     }
                 }
             }
         }
-        while (operations.stream().anyMatch(this::leadsOn)) {
+        while (operations.stream().anyMatch(this::addPrerequisite)) {
             // Repeat until the set of prerequisite values reaches a fixed point.
         }
     }
 
-    private boolean leadsOn(Operation operation) {
+    private boolean addPrerequisite(Operation operation) {
         return operation.action()
                         instanceof
                         Operation.Action.Swap(
@@ -87,12 +87,13 @@ final class Linearizability {
                                 String value,
                                 Operation.Outcome outcome)
                 && outcome == Operation.Outcome.UNKNOWN
-                && (finders.containsKey(value) || leadingOn.contains(value))
-                && leadingOn.add(expected);
+                && (observers.containsKey(value) || prerequisiteValues.contains(value))
+                && prerequisiteValues.add(expected);
     }
 
-    private static void note(Map<String, BitSet> calls, String value, int call) {
-        calls.computeIfAbsent(value, first -> new BitSet()).set(call);
+    private static void addToIndex(
+            Map<String, BitSet> operationsByValue, String value, int operation) {
+        operationsByValue.computeIfAbsent(value, first -> new BitSet()).set(operation);
     }
 
     /**
@@ -100,8 +101,8 @@ final class Linearizability {
      *
      * @throws IllegalStateException if the search exceeds its step limit
      */
-    static boolean holds(List<Operation> history) {
-        return new Linearizability(history).search();
+    static boolean isLinearizable(List<Operation> history) {
+        return new LinearizabilityChecker(history).search();
     }
 
     /**
@@ -111,29 +112,29 @@ final class Linearizability {
         var path = new ArrayList<Choice>();
         String value = Operation.ABSENT;
         int from = 0;
-        while (!isExplained()) {
-            if (++steps > MOST_STEPS) {
+        while (!isComplete()) {
+            if (++steps > MAX_STEPS) {
                 throw new IllegalStateException(
                         "linearizability check gave up after " + steps + " steps");
             }
-            Optional<Choice> next = nextAfter(from, value);
+            Optional<Choice> next = nextChoice(from, value);
             if (next.isPresent()) {
                 Choice choice = next.get();
                 path.add(choice);
-                done.set(choice.operation());
-                value = after(operations.get(choice.operation()), value).orElseThrow();
+                linearized.set(choice.operation());
+                value = apply(operations.get(choice.operation()), value).orElseThrow();
                 from = 0;
                 continue;
             }
-            boolean more = false;
-            while (!more && !path.isEmpty()) {
-                Choice back = path.removeLast();
-                done.clear(back.operation());
-                value = back.before();
-                from = back.operation() + 1;
-                more = !back.only();
+            boolean hasAlternative = false;
+            while (!hasAlternative && !path.isEmpty()) {
+                Choice undoneChoice = path.removeLast();
+                linearized.clear(undoneChoice.operation());
+                value = undoneChoice.before();
+                from = undoneChoice.operation() + 1;
+                hasAlternative = !undoneChoice.forced();
             }
-            if (!more) {
+            if (!hasAlternative) {
                 return false;
             }
         }
@@ -144,8 +145,10 @@ final class Linearizability {
      * Returns whether all completed operations are linearized. Indeterminate operations may never
      * have taken effect.
      */
-    private boolean isExplained() {
-        for (int i = done.nextClearBit(0); i < operations.size(); i = done.nextClearBit(i + 1)) {
+    private boolean isComplete() {
+        for (int i = linearized.nextClearBit(0);
+                i < operations.size();
+                i = linearized.nextClearBit(i + 1)) {
             if (operations.get(i).returned() != Long.MAX_VALUE) {
                 return false;
             }
@@ -157,33 +160,33 @@ final class Linearizability {
      * Returns the next operation, starting at index {@code from}, that can be linearized now and
      * leads to an unvisited configuration.
      */
-    private Optional<Choice> nextAfter(int from, String value) {
-        int end = callable();
+    private Optional<Choice> nextChoice(int from, String value) {
+        int end = eligibleEnd();
         if (from == 0) {
-            for (int i = done.nextClearBit(0); i < end; i = done.nextClearBit(i + 1)) {
-                if (after(operations.get(i), value).equals(Optional.of(value))
+            for (int i = linearized.nextClearBit(0); i < end; i = linearized.nextClearBit(i + 1)) {
+                if (apply(operations.get(i), value).equals(Optional.of(value))
                         && operations.get(i).returned() != Long.MAX_VALUE) {
                     return choose(i, value, true);
                 }
             }
         }
-        Optional<Integer> finder = firstUndone(finders, value);
-        if (finder.isPresent()) {
+        Optional<Integer> observer = firstRemaining(observers, value);
+        if (observer.isPresent()) {
             // This operation must be linearized before the value changes. An eligible read would
             // have been chosen above, so it is either a swap or not eligible yet.
-            return finder.get() >= from
-                            && finder.get() < end
-                            && after(operations.get(finder.get()), value).isPresent()
-                    ? choose(finder.get(), value, true)
+            return observer.get() >= from
+                            && observer.get() < end
+                            && apply(operations.get(observer.get()), value).isPresent()
+                    ? choose(observer.get(), value, true)
                     : Optional.empty();
         }
-        for (int i = done.nextClearBit(from); i < end; i = done.nextClearBit(i + 1)) {
+        for (int i = linearized.nextClearBit(from); i < end; i = linearized.nextClearBit(i + 1)) {
             Operation operation = operations.get(i);
-            if (operation.returned() == Long.MAX_VALUE && !isWanted(operation, value)) {
+            if (operation.returned() == Long.MAX_VALUE && !isRelevant(operation, value)) {
                 continue;
             }
-            Optional<String> then = after(operation, value);
-            if (then.isPresent() && !then.get().equals(value)) {
+            Optional<String> nextValue = apply(operation, value);
+            if (nextValue.isPresent() && !nextValue.get().equals(value)) {
                 Optional<Choice> choice = choose(i, value, false);
                 if (choice.isPresent()) {
                     return choice;
@@ -193,19 +196,19 @@ final class Linearizability {
         return Optional.empty();
     }
 
-    private Optional<Choice> choose(int operation, String value, boolean only) {
-        var all = (BitSet) done.clone();
+    private Optional<Choice> choose(int operation, String value, boolean forced) {
+        var all = (BitSet) linearized.clone();
         all.set(operation);
-        String then = after(operations.get(operation), value).orElseThrow();
-        return tried.add(new Configuration(all, then))
-                ? Optional.of(new Choice(operation, value, only))
+        String nextValue = apply(operations.get(operation), value).orElseThrow();
+        return visited.add(new Configuration(all, nextValue))
+                ? Optional.of(new Choice(operation, value, forced))
                 : Optional.empty();
     }
 
-    private Optional<Integer> firstUndone(Map<String, BitSet> calls, String value) {
-        var undone = (BitSet) calls.getOrDefault(value, new BitSet()).clone();
-        undone.andNot(done);
-        return undone.isEmpty() ? Optional.empty() : Optional.of(undone.nextSetBit(0));
+    private Optional<Integer> firstRemaining(Map<String, BitSet> operationsByValue, String value) {
+        var remaining = (BitSet) operationsByValue.getOrDefault(value, new BitSet()).clone();
+        remaining.andNot(linearized);
+        return remaining.isEmpty() ? Optional.empty() : Optional.of(remaining.nextSetBit(0));
     }
 
     /**
@@ -213,28 +216,28 @@ final class Linearizability {
      * observed later or is a prerequisite of an observed value, or it makes a rejected swap fail.
      * Any other indeterminate operation would only double the search space.
      */
-    private boolean isWanted(Operation unanswered, String value) {
+    private boolean isRelevant(Operation indeterminate, String value) {
         String written =
-                switch (unanswered.action()) {
+                switch (indeterminate.action()) {
                     case Operation.Action.Read read -> value;
                     case Operation.Action.Write write -> write.value();
                     case Operation.Action.Swap swap -> swap.value();
                 };
-        return firstUndone(finders, written).isPresent()
-                || firstUndone(refused, value).isPresent()
-                || leadingOn.contains(written);
+        return firstRemaining(observers, written).isPresent()
+                || firstRemaining(rejectedSwaps, value).isPresent()
+                || prerequisiteValues.contains(written);
     }
 
     /**
      * Returns the exclusive end index of the operations that can be linearized next, which are
      * those invoked before any remaining operation returned.
      */
-    private int callable() {
-        long first = Long.MAX_VALUE;
-        int i = done.nextClearBit(0);
-        while (i < operations.size() && operations.get(i).called() <= first) {
-            first = Math.min(first, operations.get(i).returned());
-            i = done.nextClearBit(i + 1);
+    private int eligibleEnd() {
+        long earliestReturn = Long.MAX_VALUE;
+        int i = linearized.nextClearBit(0);
+        while (i < operations.size() && operations.get(i).called() <= earliestReturn) {
+            earliestReturn = Math.min(earliestReturn, operations.get(i).returned());
+            i = linearized.nextClearBit(i + 1);
         }
         return Math.min(i, operations.size());
     }
@@ -243,7 +246,7 @@ final class Linearizability {
      * Returns the value after applying the operation to a register that contains {@code value}, or
      * empty if the operation's result contradicts that value.
      */
-    static Optional<String> after(Operation operation, String value) {
+    static Optional<String> apply(Operation operation, String value) {
         return switch (operation.action()) {
             case Operation.Action.Read read ->
                     read.value().equals(value) ? Optional.of(value) : Optional.empty();
@@ -251,8 +254,8 @@ final class Linearizability {
             case Operation.Action.Swap swap -> {
                 boolean found = swap.expected().equals(value);
                 yield switch (swap.outcome()) {
-                    case DONE -> found ? Optional.of(swap.value()) : Optional.empty();
-                    case REFUSED -> found ? Optional.empty() : Optional.of(value);
+                    case APPLIED -> found ? Optional.of(swap.value()) : Optional.empty();
+                    case REJECTED -> found ? Optional.empty() : Optional.of(value);
                     case UNKNOWN -> Optional.of(found ? swap.value() : value);
                 };
             }

@@ -14,10 +14,10 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /** Checks that all servers have the same state after writes have stopped. */
-final class Replicas {
-    private static final Duration SOON = Duration.ofSeconds(60);
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
-    private static final List<String> QUESTIONS =
+final class ReplicaChecker {
+    private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final List<String> QUERY_PATHS =
             List.of(
                     "/v1/kv/?recurse&stale",
                     "/v1/catalog/nodes?stale",
@@ -26,7 +26,7 @@ final class Replicas {
                     "/v1/health/history?stale",
                     "/v1/catalog/service/acknowledged?stale");
 
-    private Replicas() {}
+    private ReplicaChecker() {}
 
     /**
      * Waits up to 60 seconds for the servers to return identical responses to stale reads. Returns
@@ -35,46 +35,46 @@ final class Replicas {
     static List<String> differences(Cluster cluster) {
         try {
             Awaitility.await()
-                    .atMost(SOON)
+                    .atMost(CONVERGENCE_TIMEOUT)
                     .pollDelay(0, TimeUnit.MILLISECONDS)
                     .pollInterval(200, TimeUnit.MILLISECONDS)
-                    .until(() -> now(cluster).isEmpty());
+                    .until(() -> currentDifferences(cluster).isEmpty());
             return List.of();
-        } catch (ConditionTimeoutException late) {
-            return now(cluster);
+        } catch (ConditionTimeoutException timeout) {
+            return currentDifferences(cluster);
         }
     }
 
-    private static List<String> now(Cluster cluster) {
-        var different = new ArrayList<String>();
-        for (String question : QUESTIONS) {
-            Map<String, String> answers = new TreeMap<>();
+    private static List<String> currentDifferences(Cluster cluster) {
+        var differences = new ArrayList<String>();
+        for (String path : QUERY_PATHS) {
+            Map<String, String> fingerprints = new TreeMap<>();
             for (Node server : cluster.servers()) {
-                answers.put(server.name(), answer(server, question));
+                fingerprints.put(server.name(), fingerprint(server, path));
             }
-            if (answers.values().stream().distinct().count() > 1) {
-                different.add(question + ": " + answers);
+            if (fingerprints.values().stream().distinct().count() > 1) {
+                differences.add(path + ": " + fingerprints);
             }
         }
-        return different;
+        return differences;
     }
 
     /**
      * Returns the status, index, length and checksum of a response, followed by the body if it is
      * short.
      */
-    private static String answer(Node server, String question) {
+    private static String fingerprint(Node server, String path) {
         try {
-            var answer = server.client().get(question, PATIENCE);
-            var sum = new CRC32();
-            sum.update(answer.body());
+            var response = server.client().get(path, REQUEST_TIMEOUT);
+            var checksum = new CRC32();
+            checksum.update(response.body());
             return "%d index %d, %d bytes, checksum %08x%s"
                     .formatted(
-                            answer.status(),
-                            answer.index().orElse(0),
-                            answer.body().length,
-                            sum.getValue(),
-                            answer.body().length < 3_000 ? " " + answer.text() : "");
+                            response.status(),
+                            response.index().orElse(0),
+                            response.body().length,
+                            checksum.getValue(),
+                            response.body().length < 3_000 ? " " + response.text() : "");
         } catch (IOException e) {
             return "unreachable: " + e.getMessage();
         } catch (InterruptedException e) {
