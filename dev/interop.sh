@@ -260,7 +260,7 @@ report() {
 }
 
 missing() {
-    printf '%-24s skipped  %s\n' "$1" "can't be fetched, see fetch.log"
+    printf '%-24s skipped  %s\n' "$1" "download failed, see fetch.log"
     FAILED=1
 }
 

@@ -76,11 +76,11 @@ start() {
 }
 
 backend() {
-    local number=$1 folder=$dir/backend-$1
-    mkdir -p "$folder"
-    echo "Hello from backend $number" >"$folder/index.html"
+    local number=$1 backend_dir=$dir/backend-$1
+    mkdir -p "$backend_dir"
+    echo "Hello from backend $number" >"$backend_dir/index.html"
     start "backend-$number" "$java" -Xmx24m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
-        -m jdk.httpserver -b 127.0.0.1 -p "$((backends[number]))" -d "$folder" -o none
+        -m jdk.httpserver -b 127.0.0.1 -p "$((backends[number]))" -d "$backend_dir" -o none
 }
 
 # Prints the body of GET http://127.0.0.1:$1$2 when its status is 200.

@@ -1,18 +1,18 @@
-# What dev/interop.sh and the scripts here share.
+# Helper functions for dev/interop.sh and the scripts in this directory.
 AGENT=http://${CONSUL_HTTP_ADDR-}
 STARTED=()
 
 free_ports() {
     /usr/bin/python3 - "$1" <<'P'
 import socket, sys
-held = [socket.socket() for _ in range(int(sys.argv[1]))]
-for s in held:
+sockets = [socket.socket() for _ in range(int(sys.argv[1]))]
+for s in sockets:
     s.bind(("127.0.0.1", 0))
-print(*[s.getsockname()[1] for s in held])
+print(*[s.getsockname()[1] for s in sockets])
 P
 }
 
-# Runs a program that ends with the script: start LOG COMMAND...
+# Starts a background process that is stopped when the script exits: start LOG COMMAND...
 start() {
     local log=$1
     shift
@@ -21,23 +21,23 @@ start() {
     trap 'kill "${STARTED[@]}" 2>/dev/null; wait 2>/dev/null' EXIT
 }
 
-# Waits until what a command prints has a text in it: until_says TEXT COMMAND...
-until_says() {
-    local text=$1 said
+# Reruns a command until its output contains TEXT, for about a minute: wait_for_output TEXT COMMAND...
+wait_for_output() {
+    local text=$1 output
     shift
     for _ in $(seq 200); do
-        said=$("$@" 2>&1)
-        [[ $said == *"$text"* ]] && return
+        output=$("$@" 2>&1)
+        [[ $output == *"$text"* ]] && return
         sleep 0.3
     done
-    echo "never \"$text\"; $* says: ${said:0:600}"
+    echo "timed out waiting for \"$text\" in the output of $*; last output: ${output:0:600}"
     exit 1
 }
 
-# Requests to the agent, with the tests' own token.
+# Send requests to the agent with the operator token.
 get() { curl -s -H "X-Consul-Token: $OPERATOR_TOKEN" "$AGENT/v1/$1"; }
 put() {
     curl -sf -o /dev/null -H "X-Consul-Token: $OPERATOR_TOKEN" -X PUT -d "${2-}" "$AGENT/v1/$1" && return
-    echo "PUT /v1/$1 fails"
+    echo "PUT /v1/$1 failed"
     exit 1
 }

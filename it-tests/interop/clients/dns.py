@@ -1,4 +1,4 @@
-"""Asks for what is registered through a resolver that forwards .consul to the agent.
+"""Queries registered nodes and services through a resolver that forwards .consul to the agent.
 
     dns.py HOST:PORT
 """
@@ -18,22 +18,22 @@ TYPES = {"A": 1, "PTR": 12, "TXT": 16, "SRV": 33}
 
 def call(method, path, body=None):
     data = None if body is None else json.dumps(body).encode()
-    with urllib.request.urlopen(urllib.request.Request(AGENT + path, data, TOKEN, method=method), timeout=10) as answer:
-        return answer.read()
+    with urllib.request.urlopen(urllib.request.Request(AGENT + path, data, TOKEN, method=method), timeout=10) as response:
+        return response.read()
 
 
-def skip_name(packet, at):
+def skip_name(packet, offset):
     while True:
-        length = packet[at]
+        length = packet[offset]
         if length == 0:
-            return at + 1
+            return offset + 1
         if length >= 0xC0:
-            return at + 2
-        at += 1 + length
+            return offset + 2
+        offset += 1 + length
 
 
-def ask(name, kind, tcp=False):
-    """The response code, and the type, TTL and data of each answer."""
+def lookup(name, kind, tcp=False):
+    """Returns the response code, and the type, TTL and data of each answer record."""
     question = b"".join(bytes([len(part)]) + part.encode() for part in name.split(".")) + b"\0"
     query = struct.pack(">HHHHHH", 7, 0x0100, 1, 0, 0, 0) + question + struct.pack(">HH", TYPES[kind], 1)
     for attempt in range(3):
@@ -53,31 +53,31 @@ def ask(name, kind, tcp=False):
                 if attempt == 2:
                     raise
     flags, _, answers = struct.unpack(">HHH", packet[2:8])
-    at = skip_name(packet, 12) + 4
-    found = []
+    offset = skip_name(packet, 12) + 4
+    records = []
     for _ in range(answers):
-        at = skip_name(packet, at)
-        its_type, _, ttl, length = struct.unpack(">HHIH", packet[at : at + 10])
-        data = packet[at + 10 : at + 10 + length]
-        at += 10 + length
-        if its_type == 1:
-            found.append(("A", ttl, socket.inet_ntoa(data)))
-        elif its_type == 33:
-            found.append(("SRV", ttl, struct.unpack(">H", data[4:6])[0]))
+        offset = skip_name(packet, offset)
+        record_type, _, ttl, length = struct.unpack(">HHIH", packet[offset : offset + 10])
+        data = packet[offset + 10 : offset + 10 + length]
+        offset += 10 + length
+        if record_type == 1:
+            records.append(("A", ttl, socket.inet_ntoa(data)))
+        elif record_type == 33:
+            records.append(("SRV", ttl, struct.unpack(">H", data[4:6])[0]))
         else:
-            found.append((its_type, ttl, data))
-    return flags & 15, found
+            records.append((record_type, ttl, data))
+    return flags & 15, records
 
 
-def check(what, got, wanted):
-    if got != wanted:
-        sys.exit("%s: %r, expected %r" % (what, got, wanted))
+def check(description, actual, expected):
+    if actual != expected:
+        sys.exit("%s: %r, expected %r" % (description, actual, expected))
 
 
 def values(name, kind, tcp=False):
-    code, found = ask(name, kind, tcp)
+    code, records = lookup(name, kind, tcp)
     check(name + " code", code, 0)
-    return sorted(value for its_type, _, value in found if its_type == kind)
+    return sorted(value for record_type, _, value in records if record_type == kind)
 
 
 def main():
@@ -95,29 +95,29 @@ def main():
         "Name": "prepared", "Service": {"Service": "single"}, "DNS": {"TTL": "9s"}}))["ID"]
     try:
         check("node", values("dns-3.node.consul", "A"), ["10.9.0.3"])
-        check("node by TCP", values("dns-3.node.consul", "A", tcp=True), ["10.9.0.3"])
-        check("all of a service by TCP", values("forwarded.service.consul", "A", tcp=True), sorted(addresses))
-        some = values("forwarded.service.consul", "A")
-        check("some of a service", (bool(some), set(some) <= set(addresses)), (True, True))
+        check("node over TCP", values("dns-3.node.consul", "A", tcp=True), ["10.9.0.3"])
+        check("all instances over TCP", values("forwarded.service.consul", "A", tcp=True), sorted(addresses))
+        subset = values("forwarded.service.consul", "A")
+        check("subset of instances over UDP", (bool(subset), set(subset) <= set(addresses)), (True, True))
         check("SRV", values("_single._tcp.service.consul", "SRV"), [9100])
         check("tag", len(values("even.forwarded.service.consul", "A", tcp=True)), 10)
-        code, found = ask("prepared.query.consul", "A")
-        check("prepared query", (code, [(t, v) for t, _, v in found]), (0, [("A", "10.9.0.1")]))
-        check("its TTL", 0 < found[0][1] <= 9, True)
-        check("what is not there", ask("nothing.service.consul", "A"), (3, []))
-        # A TTL of 0 is kept by nobody: what is registered now is there now.
+        code, records = lookup("prepared.query.consul", "A")
+        check("prepared query", (code, [(t, v) for t, _, v in records]), (0, [("A", "10.9.0.1")]))
+        check("prepared query TTL", 0 < records[0][1] <= 9, True)
+        check("unknown service", lookup("nothing.service.consul", "A"), (3, []))
+        # Responses with a TTL of 0 are not cached, so a new registration must become visible.
         call("PUT", "/v1/catalog/register", {
             "Node": "dns-2", "Address": "10.9.0.2", "SkipNodeUpdate": True,
             "Service": {"Service": "nothing", "Port": 1}})
         deadline = time.time() + 10
-        while ask("nothing.service.consul", "A")[0] != 0 and time.time() < deadline:
+        while lookup("nothing.service.consul", "A")[0] != 0 and time.time() < deadline:
             time.sleep(0.2)
-        check("what is there now", values("nothing.service.consul", "A"), ["10.9.0.2"])
+        check("newly registered service", values("nothing.service.consul", "A"), ["10.9.0.2"])
     finally:
         call("DELETE", "/v1/query/" + query)
         for number in range(1, 21):
             call("PUT", "/v1/catalog/deregister", {"Node": "dns-%d" % number})
-    print("nodes, services, SRV, tags, a prepared query, TCP, what is not there")
+    print("nodes, services, SRV, tags, a prepared query, TCP, NXDOMAIN")
 
 
 main()

@@ -1,4 +1,4 @@
-# A resolver that forwards .consul to the agent, as Consul's documentation sets it up.
+# Tests a resolver that forwards .consul to the agent, configured as in Consul's documentation.
 #   forwarder.sh dnsmasq|unbound PROGRAM SCRATCH
 set -u
 DIR=$3/$1
@@ -48,7 +48,7 @@ RESOLVER=$!
 trap 'kill $RESOLVER 2>/dev/null; wait $RESOLVER 2>/dev/null' EXIT
 for _ in $(seq 100); do
     (exec 3<>"/dev/tcp/127.0.0.1/$PORT") 2>/dev/null && break
-    kill -0 "$RESOLVER" 2>/dev/null || { echo "$1 ended: $(tail -2 "$DIR/log")"; exit 1; }
+    kill -0 "$RESOLVER" 2>/dev/null || { echo "$1 exited: $(tail -2 "$DIR/log")"; exit 1; }
     sleep 0.1
 done
 /usr/bin/python3 "$(dirname "$0")/dns.py" "127.0.0.1:$PORT"

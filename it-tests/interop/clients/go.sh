@@ -1,4 +1,4 @@
-# The example in Go of docs/guides/testing.md, with a cluster of its own.
+# Runs the Go example from docs/guides/testing.md, which starts its own cluster.
 #   go.sh GO SCRATCH
 set -eu
 mkdir "$2/go"

@@ -1,4 +1,4 @@
-# HAProxy's resolvers and server-template: servers from SRV records, without a companion.
+# Tests HAProxy's resolvers and server-template, which discover servers from SRV records without registry-haproxy.
 #   haproxy.sh PROGRAM SCRATCH
 set -u
 . "$(dirname "$0")/common.sh"
@@ -34,29 +34,29 @@ start "$DIR/log" "$1" -db -f "$DIR/haproxy.cfg"
 register() {
     put agent/service/register "{\"ID\":\"resolved-$1\",\"Name\":\"resolved\",\"Address\":\"127.0.0.1\",\"Port\":$1}"
 }
-# Who answers ten requests, or the status of those that fail.
-answers() {
+# Sends ten requests and prints the distinct backend ports that responded, or 503 for failed requests.
+responding_backends() {
     for _ in 1 2 3 4 5 6 7 8 9 10; do
         curl -s -m 5 -w '%{http_code} ' "http://127.0.0.1:$FRONT/" | tr -d '\n<' | sed 's/^\([0-9]*\)200 $/\1/; s/.*503 $/503/'
         echo
     done | sort -u | tr '\n' ' '
 }
-until_answers() {
+wait_for_backends() {
     for _ in $(seq 80); do
-        got=$(answers)
+        got=$(responding_backends)
         [ "$got" = "$1" ] && return
         sleep 0.25
     done
-    echo "never so: $1; last: $got"
+    echo "timed out waiting for backends $1; last result: $got"
     exit 1
 }
-until_answers "503 "
+wait_for_backends "503 "
 register "$ONE"
-until_answers "$ONE "
+wait_for_backends "$ONE "
 register "$TWO"
-until_answers "$(printf '%s\n' "$ONE" "$TWO" | sort | tr '\n' ' ')"
+wait_for_backends "$(printf '%s\n' "$ONE" "$TWO" | sort | tr '\n' ' ')"
 put "agent/service/deregister/resolved-$ONE"
-until_answers "$TWO "
+wait_for_backends "$TWO "
 put "agent/service/deregister/resolved-$TWO"
-until_answers "503 "
-echo "servers come and go with SRV records"
+wait_for_backends "503 "
+echo "servers are added and removed according to SRV records"

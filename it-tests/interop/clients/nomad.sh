@@ -1,4 +1,4 @@
-# Nomad runs a job, whose service it registers. Traefik finds it in the catalogue, and by keys.
+# Nomad runs a job and registers its service. Traefik routes to the service through its catalog and KV providers.
 #   nomad.sh NOMAD TRAEFIK SCRATCH
 set -u
 . "$(dirname "$0")/common.sh"
@@ -81,21 +81,21 @@ start "$DIR/nomad.log" "$NOMAD" agent -config "$DIR/agent.hcl"
 export NOMAD_ADDR=http://127.0.0.1:$HTTP
 page() { curl -s -H "Host: $1.test" "http://127.0.0.1:$WEB/"; }
 
-until_says ready "$NOMAD" node status
+wait_for_output ready "$NOMAD" node status
 put kv/nomad/greeting hello
 "$NOMAD" job run "$DIR/job.hcl" || exit 1
-until_says hello page greeter
+wait_for_output hello page greeter
 put kv/nomad/greeting goodbye
-until_says goodbye page greeter
+wait_for_output goodbye page greeter
 PORT=$(get "health/service/nomad-greeter?passing" | sed 's/.*"Port":\([0-9]*\),.*/\1/')
 put kv/traefik/http/routers/keys/rule 'Host(`keys.test`)'
 put kv/traefik/http/routers/keys/service keys
 put kv/traefik/http/services/keys/loadbalancer/servers/0/url "http://127.0.0.1:$PORT"
-until_says goodbye page keys
+wait_for_output goodbye page keys
 "$NOMAD" job stop -purge greeter || exit 1
-until_says "404 page not found" page greeter
-until_says "[]" get catalog/service/nomad-greeter
-# As root, Nomad has mounted directories for it.
+wait_for_output "404 page not found" page greeter
+wait_for_output "[]" get catalog/service/nomad-greeter
+# When it runs as root, Nomad mounts directories for the job. Garbage collection unmounts them.
 "$NOMAD" system gc
-until_says empty find "$DIR/data/alloc" -maxdepth 0 -empty -printf empty
-echo "a job is registered, reads a key and its changes, is routed to by Traefik, and is gone when stopped"
+wait_for_output empty find "$DIR/data/alloc" -maxdepth 0 -empty -printf empty
+echo "job registration, key templates and their updates, routing by Traefik, deregistration on stop"

@@ -1,4 +1,4 @@
-// The npm package "consul" at the work it is used for. Prints what was done.
+// Tests common operations of the npm package "consul", and prints the features that were covered.
 const assert = require("assert");
 const Consul = require(process.argv[2]);
 
@@ -23,7 +23,7 @@ async function main() {
       if (data.length === 1) resolve(data[0]);
     });
     watch.on("error", reject);
-    setTimeout(() => reject(new Error("the watch saw " + JSON.stringify(seen))), 10000).unref();
+    setTimeout(() => reject(new Error("timed out waiting for the watch; received: " + JSON.stringify(seen))), 10000).unref();
   });
   await new Promise((resolve) => setTimeout(resolve, 300));
   await consul.agent.check.pass("service:" + name + "-1");
@@ -35,7 +35,7 @@ async function main() {
   assert.strictEqual(await consul.kv.set(name + "/k", "value"), true);
   const pair = await consul.kv.get(name + "/k");
   assert.strictEqual(pair.Value, "value");
-  // The package makes undefined of false.
+  // The package returns undefined instead of false.
   assert.ok(!(await consul.kv.set({ key: name + "/k", value: "x", cas: "1" })));
   assert.deepStrictEqual(await consul.kv.keys(name), [name + "/k"]);
 

@@ -1,5 +1,8 @@
-"""Patroni with two PostgreSQL servers over a cluster of three: kill -9 of the leading one and of its Patroni makes the other one
-lead, the old one comes back as its replica, and the loss of the registry's own leader changes nothing.
+"""Tests Patroni with two PostgreSQL servers on a registry cluster of three servers.
+
+1. The primary and its Patroni are killed with SIGKILL, and the replica is promoted.
+2. The old primary restarts and rejoins as a replica.
+3. The registry leader is killed, which must not cause a PostgreSQL failover.
 
     patroni.py REGISTRY PATRONI POSTGRES_BIN CLIENT_BIN SCRATCH
 """
@@ -18,31 +21,32 @@ REGISTRY, PATRONI, POSTGRES_BIN, CLIENT_BIN, SCRATCH = sys.argv[1:]
 DIR = os.path.join(SCRATCH, "patroni")
 SCOPE = "rows"
 TTL = 20
-# PostgreSQL refuses to be root, and who is not root can't always read where this was cloned to: root is nobody in a namespace.
+# PostgreSQL does not run as root, and another user may be unable to read this checkout.
+# Root is therefore mapped to the user "nobody" in a user namespace.
 AS_NOBODY = ["unshare", "--user", "--map-user=65534", "--map-group=65534"] if os.geteuid() == 0 else []
-# python-consul would obey it rather than Patroni's configuration.
+# python-consul would let this variable override Patroni's configuration.
 os.environ.pop("CONSUL_HTTP_ADDR", None)
 ACL, OPERATOR_TOKEN, CLIENT_TOKEN = (os.environ[name] for name in ("REGISTRY_ACL", "OPERATOR_TOKEN", "CLIENT_TOKEN"))
 started = []
 
 
 def free_ports(count):
-    held = [socket.socket() for _ in range(count)]
-    for s in held:
+    sockets = [socket.socket() for _ in range(count)]
+    for s in sockets:
         s.bind(("127.0.0.1", 0))
-    ports = [s.getsockname()[1] for s in held]
-    for s in held:
+    ports = [s.getsockname()[1] for s in sockets]
+    for s in sockets:
         s.close()
     return ports
 
 
 def call(method, port, path, body=None):
-    """Status and body, or None of who does not answer."""
+    """Returns the status and body. The status is None if the request fails."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=3)
     try:
         connection.request(method, path, body, {"X-Consul-Token": OPERATOR_TOKEN})
-        answer = connection.getresponse()
-        return answer.status, answer.read().decode()
+        response = connection.getresponse()
+        return response.status, response.read().decode()
     except OSError:
         return None, ""
     finally:
@@ -53,19 +57,19 @@ def get(port, path):
     return call("GET", port, path)
 
 
-def wait_until(what, so, seconds=60):
-    end = time.monotonic() + seconds
+def wait_until(description, condition, seconds=60):
+    deadline = time.monotonic() + seconds
     while True:
-        found = so()
-        if found:
-            return found
-        if time.monotonic() > end:
-            sys.exit("never so: " + what)
+        result = condition()
+        if result:
+            return result
+        if time.monotonic() > deadline:
+            sys.exit("timed out waiting until " + description)
         time.sleep(0.1)
 
 
 class Server:
-    """One of the registry's three."""
+    """One of the three registry servers."""
 
     def __init__(self, name):
         self.name = name
@@ -83,7 +87,7 @@ retry_join = [%s] ports { http = %d dns = -1 server = %d serf_lan = %d serf_wan 
         self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
         started.append(self.process)
 
-    def leads(self):
+    def is_leader(self):
         status, body = get(self.http, "/v1/agent/self")
         return status == 200 and json.loads(body)["Stats"]["consul"]["leader"] == "true"
 
@@ -92,7 +96,7 @@ retry_join = [%s] ports { http = %d dns = -1 server = %d serf_lan = %d serf_wan 
 
 
 class Member:
-    """A PostgreSQL server and the Patroni that minds it."""
+    """A PostgreSQL server and the Patroni process that manages it."""
 
     def __init__(self, name, agent):
         self.name = name
@@ -141,19 +145,19 @@ class Member:
             return None
 
     def kill(self):
-        """kill -9 of both, as if their machine had gone."""
+        """Kills Patroni and PostgreSQL with SIGKILL to simulate a host failure."""
         self.process.kill()
         self.process.wait()
         os.kill(self.postmaster(), signal.SIGKILL)
 
-    def leads(self):
-        # Patroni says so as soon as it has the lock, when PostgreSQL may not yet take writes.
+    def is_leader(self):
+        # Patroni reports the primary role as soon as it holds the lock, possibly before PostgreSQL accepts writes.
         try:
             return get(self.rest, "/primary")[0] == 200 and self.sql_rows("SELECT pg_is_in_recovery()") == [False]
         except psycopg2.Error:
             return False
 
-    def follows(self):
+    def is_replica(self):
         status, body = get(self.rest, "/replica?lag=0")
         return status == 200 and json.loads(body).get("replication_state", "streaming") == "streaming"
 
@@ -178,22 +182,22 @@ class Member:
 
 
 def tagged(agent, tag):
-    """Which PostgreSQL servers the catalogue tells of as passing."""
+    """Returns the ports of the passing PostgreSQL instances with the tag, or None if the request fails."""
     status, body = get(agent.http, "/v1/health/service/%s?passing&tag=%s" % (SCOPE, tag))
     return [row["Service"]["Port"] for row in json.loads(body)] if status == 200 else None
 
 
 def run():
-    # PostgreSQL's programs are in two packages.
+    # The PostgreSQL binaries are split across two packages.
     os.makedirs(DIR + "/bin")
-    for programs in POSTGRES_BIN, CLIENT_BIN:
-        for program in os.listdir(programs):
-            os.symlink("%s/%s" % (programs, program), "%s/bin/%s" % (DIR, program))
+    for directory in POSTGRES_BIN, CLIENT_BIN:
+        for binary in os.listdir(directory):
+            os.symlink("%s/%s" % (directory, binary), "%s/bin/%s" % (DIR, binary))
 
     servers = [Server("s%d" % n) for n in (1, 2, 3)]
     for server in servers:
         server.start([other for other in servers if other is not server])
-    wait_until("the cluster leads", lambda: all(server.ready() for server in servers))
+    wait_until("the cluster has a leader", lambda: all(server.ready() for server in servers))
 
     if ACL:
         policy = json.dumps({"Name": "patroni", "Rules": os.environ["CLIENT_RULES"]})
@@ -203,43 +207,43 @@ def run():
 
     one, two = Member("one", servers[0]), Member("two", servers[1])
     one.start()
-    wait_until("the first one leads", one.leads, 90)
+    wait_until("the first member is the primary", one.is_leader, 90)
     two.start()
-    wait_until("the second one follows", two.follows, 90)
+    wait_until("the second member is a replica", two.is_replica, 90)
     one.sql_rows("CREATE TABLE told (n int)")
     one.sql_rows("INSERT INTO told VALUES (1)")
-    wait_until("the row is on both", lambda: two.has_rows(1))
+    wait_until("the row is replicated", lambda: two.has_rows(1))
     for server in servers:
-        wait_until("the catalogue tells of both", lambda: tagged(server, "primary") == [one.sql] and tagged(server, "replica") == [two.sql])
+        wait_until("the catalog lists the primary and the replica", lambda: tagged(server, "primary") == [one.sql] and tagged(server, "replica") == [two.sql])
 
     killed = time.monotonic()
     one.kill()
-    wait_until("the other one leads", two.leads)
-    led = time.monotonic() - killed
+    wait_until("the replica is promoted", two.is_leader)
+    failover_seconds = time.monotonic() - killed
     two.sql_rows("INSERT INTO told VALUES (2)")
     for server in servers:
-        wait_until("the catalogue tells of the other one", lambda: tagged(server, "primary") == [two.sql])
+        wait_until("the catalog lists the new primary", lambda: tagged(server, "primary") == [two.sql])
 
     one.start()
-    wait_until("the old one follows", one.follows, 90)
-    wait_until("it has the rows", lambda: one.has_rows(1, 2))
-    wait_until("the catalogue tells of it", lambda: tagged(servers[2], "replica") == [one.sql])
+    wait_until("the old primary is a replica", one.is_replica, 90)
+    wait_until("the old primary has caught up", lambda: one.has_rows(1, 2))
+    wait_until("the catalog lists the new replica", lambda: tagged(servers[2], "replica") == [one.sql])
 
     timeline = two.timeline()
-    leader = next(server for server in servers if server.leads())
+    leader = next(server for server in servers if server.is_leader())
     leader.process.kill()
     leader.process.wait()
     leader.start([other for other in servers if other is not leader])
-    wait_until("the cluster leads again", lambda: all(server.ready() for server in servers))
+    wait_until("the cluster has a leader again", lambda: all(server.ready() for server in servers))
     two.sql_rows("INSERT INTO told VALUES (3)")
-    wait_until("the row is on both", lambda: one.has_rows(1, 2, 3))
-    # Longer than the lock lasts when nobody renews it.
-    end = time.monotonic() + TTL + 2
-    while time.monotonic() < end:
-        assert two.timeline() == timeline, "PostgreSQL's leader changed with the registry's"
+    wait_until("the row is replicated", lambda: one.has_rows(1, 2, 3))
+    # Wait longer than the lock TTL, so that a missed renewal would cause a failover.
+    deadline = time.monotonic() + TTL + 2
+    while time.monotonic() < deadline:
+        assert two.timeline() == timeline, "PostgreSQL failed over when the registry leader changed"
         time.sleep(1)
-    assert two.leads() and one.follows()
-    print("leader killed, the other led after %.1f s (ttl %d), the old one follows; a registry leader killed, none changed" % (led, TTL))
+    assert two.is_leader() and one.is_replica()
+    print("failover in %.1f s (ttl %d), old primary rejoined as a replica, no failover after the registry leader was killed" % (failover_seconds, TTL))
 
 
 try:

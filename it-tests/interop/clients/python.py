@@ -1,4 +1,4 @@
-"""python-consul and python-consul2 at the work they are used for. Prints what was done."""
+"""Tests common operations of python-consul and python-consul2, and prints the features that were covered."""
 import os
 import threading
 import time
@@ -34,7 +34,7 @@ def wait():
 waiter = threading.Thread(target=wait)
 waiter.start()
 time.sleep(0.3)
-# The older of the two says GET here and to deregister, which no Consul since 1.0 takes.
+# python-consul uses GET to pass a check and to deregister, which Consul has rejected since 1.0.
 put("/v1/agent/check/pass/service:%s-1" % name)
 waiter.join(10)
 assert woken and woken[0][1][0]["Service"]["Port"] == 8080, woken
@@ -66,7 +66,7 @@ client.session.destroy(other)
 assert client.kv.delete(name, recurse=True)
 
 assert client.event.fire(name, "body")
-# The second of the two leaves the payload in base64, whatever it is sent.
+# python-consul2 does not decode the base64 payload.
 assert client.event.list(name)[1][0]["Payload"] in (b"body", "Ym9keQ==")
 
 put("/v1/agent/service/deregister/%s-1" % name)

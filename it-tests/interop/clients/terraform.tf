@@ -11,7 +11,7 @@ variable "port" {
   default = 5432
 }
 
-# Makes the state too large for one key.
+# Makes the Terraform state exceed the size limit of a single key.
 resource "terraform_data" "large" {
   input = sensitive(format("%-600000s", "large"))
 }

@@ -1,4 +1,5 @@
-// Consul's own package for Go tests, with registry as the program "consul": servers that join know the first one's keys and services.
+// Tests Consul's testutil package with registry installed as the "consul" binary.
+// Servers that join must see the keys and services of the first server.
 package interop
 
 import (
@@ -11,7 +12,7 @@ import (
 
 func start(t *testing.T, bootstrap bool) *testutil.TestServer {
 	var server *testutil.TestServer
-	// The package waits for two seconds, as long as a start may take on a busy machine. Consul's own tests try again, too.
+	// testutil times out after two seconds, which a start can exceed on a busy host. Consul's tests also retry.
 	retry.RunWith(retry.ThreeTimes(), t, func(r *retry.R) {
 		var err error
 		server, err = testutil.NewTestServerConfigT(t, func(config *testutil.TestServerConfig) {
@@ -24,7 +25,7 @@ func start(t *testing.T, bootstrap bool) *testutil.TestServer {
 	})
 	t.Cleanup(func() {
 		if err := server.Stop(); err != nil {
-			t.Error("the server does not stop as it should:", err)
+			t.Error("failed to stop the server:", err)
 		}
 	})
 	return server
@@ -51,7 +52,7 @@ func TestServersJoin(t *testing.T) {
 			var checks []struct{ Status string }
 			err = json.NewDecoder(response.Body).Decode(&checks)
 			if err != nil || len(checks) != 1 || checks[0].Status != testutil.HealthPassing {
-				r.Fatal("the checks of web: ", checks, err)
+				r.Fatal("unexpected checks for web: ", checks, err)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-# vmagent's consul_sd_configs: finds what is registered, scrapes it, and hears of what is gone.
+# Tests vmagent's consul_sd_configs: a registered service becomes a scrape target and is removed when it is deregistered.
 #   vmagent.sh PATH_OF_VMAGENT SCRATCH
 set -u
 . "$(dirname "$0")/common.sh"
@@ -25,9 +25,9 @@ put agent/service/register \
     "{\"Name\":\"scraped\",\"Port\":$TARGET,\"Address\":\"127.0.0.1\",\"Tags\":[\"x\"],\"Meta\":{\"kind\":\"web\"}}"
 
 targets() { curl -s "http://127.0.0.1:$WEB/api/v1/targets"; }
-until_says "127.0.0.1:$TARGET" targets
-until_says '"tags":",x,"' targets
-until_says '"kind":"web"' targets
+wait_for_output "127.0.0.1:$TARGET" targets
+wait_for_output '"tags":",x,"' targets
+wait_for_output '"kind":"web"' targets
 put agent/service/deregister/scraped
-until_says '"activeTargets":[]' targets
-echo "a target found with its labels, and gone when deregistered"
+wait_for_output '"activeTargets":[]' targets
+echo "target discovery with labels, removal after deregistration"

@@ -1,20 +1,20 @@
 #!/usr/bin/env python3
-"""Makes the calls of captures/wan_*.json again, to agents of three datacenters, and records the answers.
+"""Replays the calls in captures/wan_*.json against agents in three datacenters and records the responses.
 
   datacenters.py COMMAND OUT GROUP...
 
-COMMAND is the program under the name "consul". The agents run already, under the names and addresses of the captures. This program makes the
-line to dc3, which is 30 ms long."""
+COMMAND is the CLI, installed under the name "consul". The agents must already be running, with the names and addresses used in
+the captures. This script runs the proxy in front of dc3, which adds a round-trip time of 30 ms."""
 import asyncio, json, os, re, subprocess, sys, threading, time
 import capture
 
 HTTP, DNS, SERVER = 37500, 37600, 37300
-CLIENT, THERE = 'dc1-c1', 'dc2-s1'
-HOPS = re.compile('(rpc error making call: )+')   # one for each server on the way
+CLIENT, REMOTE_SERVER = 'dc1-c1', 'dc2-s1'
+HOPS = re.compile('(rpc error making call: )+')   # Each server that forwards the request adds one prefix.
 
 
 def address(agent):
-    """dc2-s1 is 127.0.42.1, dc2-c1 is 127.0.42.101"""
+    """Returns the address of an agent: dc2-s1 is 127.0.42.1, and dc2-c1 is 127.0.42.101."""
     return '127.0.4%s.%d' % (agent[2], int(agent[5:]) + (100 if agent[4] == 'c' else 0))
 
 
@@ -23,33 +23,33 @@ def call(agent, method, path, body=None):
     return client.call(method, path, body)[1], client.steps[0]['response']
 
 
-async def line(front, back, port, seconds):
-    """Passes TCP on, each way so much later."""
+async def delay_proxy(front, back, port, seconds):
+    """Proxies TCP connections and delays the data by `seconds` in each direction."""
     async def copy(reader, writer):
         while data := await reader.read(65536):
             asyncio.get_running_loop().call_later(seconds, writer.write, data)
         asyncio.get_running_loop().call_later(seconds, writer.close)
 
     async def accept(reader, writer):
-        there, back_there = await asyncio.open_connection(back, port)
-        await asyncio.gather(copy(reader, back_there), copy(there, writer), return_exceptions=True)
+        upstream_reader, upstream_writer = await asyncio.open_connection(back, port)
+        await asyncio.gather(copy(reader, upstream_writer), copy(upstream_reader, writer), return_exceptions=True)
 
     async with await asyncio.start_server(accept, front, port) as server:
         await server.serve_forever()
 
 
 def register():
-    """web in dc2 and dc3, api everywhere, but critical here"""
+    """Registers web in dc2 and dc3, and api in every datacenter. The api instance in dc1 is critical."""
     for agent, node, ip, service, port, status in (
-            ('dc1-s1', 'n1', '10.1.0.1', 'api', 81, 'critical'), (THERE, 'n2', '10.2.0.1', 'api', 82, 'passing'), ('dc3-s1', 'n3', '10.3.0.1', 'api', 83, 'passing'),
-            (THERE, 'w2', '10.2.0.2', 'web', 92, 'passing'), ('dc3-s1', 'w3', '10.3.0.2', 'web', 93, 'passing')):
+            ('dc1-s1', 'n1', '10.1.0.1', 'api', 81, 'critical'), (REMOTE_SERVER, 'n2', '10.2.0.1', 'api', 82, 'passing'), ('dc3-s1', 'n3', '10.3.0.1', 'api', 83, 'passing'),
+            (REMOTE_SERVER, 'w2', '10.2.0.2', 'web', 92, 'passing'), ('dc3-s1', 'w3', '10.3.0.2', 'web', 93, 'passing')):
         wan = ip.split('.', 2)[2]
         call(agent, 'PUT', '/v1/catalog/register', {
             'Node': node, 'Address': ip, 'TaggedAddresses': {'lan': ip, 'wan': '198.18.' + wan},
             'Service': {'ID': service, 'Service': service, 'Port': port, 'Tags': ['v1'], 'TaggedAddresses': {'wan': {'Address': '198.19.' + wan, 'Port': port + 1000}}},
             'Checks': [{'Name': service, 'CheckID': service, 'ServiceID': service, 'Status': status}]})
     for key, value in (('a', 'of dc2'), ('b', 'b')):
-        call(THERE, 'PUT', '/v1/kv/far/' + key, value)
+        call(REMOTE_SERVER, 'PUT', '/v1/kv/far/' + key, value)
 
 
 def remove():
@@ -58,15 +58,15 @@ def remove():
             call(CLIENT, 'PUT', '/v1/catalog/deregister', {'Datacenter': datacenter, 'Node': node})
 
 
-# What was done between the calls, before the one of this number.
-BETWEEN = {
+# Setup actions that the captures do not record, keyed by the group and number of the call that they precede.
+SETUP_ACTIONS = {
     ('wan_write', 28): remove,
     ('wan_dns', 0): lambda: call(CLIENT, 'POST', '/v1/query', {'Name': 'fo', 'Service': {'Service': 'web', 'Failover': {'NearestN': 2}}}),
 }
 
-# What wakes a blocking query, by its name.
-WAKING = {
-    'woken by a change there': (THERE, 'PUT', '/v1/catalog/register', {'Node': 'w2', 'SkipNodeUpdate': True, 'Checks': [{'Name': 'x', 'CheckID': 'x', 'Status': 'passing'}]}),
+# The write that wakes a blocking query, keyed by the name of the step.
+WAKING_WRITES = {
+    'woken by a change there': (REMOTE_SERVER, 'PUT', '/v1/catalog/register', {'Node': 'w2', 'SkipNodeUpdate': True, 'Checks': [{'Name': 'x', 'CheckID': 'x', 'Status': 'passing'}]}),
     'woken by a key written from here': (CLIENT, 'PUT', '/v1/kv/far/a?dc=dc2', 'new'),
 }
 
@@ -74,16 +74,16 @@ WAKING = {
 class Replay:
     def __init__(self, command):
         self.command = command
-        self.ids = {}       # ours by those of the captures
-        self.indexes = {}   # the last ones by question: that of the capture, and ours
+        self.ids = {}       # Maps each captured ID to the ID in this run.
+        self.indexes = {}   # Maps each read to its last index in the capture and in this run.
 
-    def answer(self, step):
-        """The step with the answer of today."""
+    def execute(self, step):
+        """Replays a step and returns a copy with the new response."""
         if 'args' in step:
             return dict(step, **self.run(step))
         if 'query' in step:
-            asked = step['query']
-            reply = capture.dns_parse(capture.dns_query((address(step['at']), DNS), asked['name'], asked['type']))
+            query = step['query']
+            reply = capture.dns_parse(capture.dns_query((address(step['at']), DNS), query['name'], query['type']))
             return dict(step, reply=reply)
         return dict(step, response=self.http(step))
 
@@ -95,48 +95,48 @@ class Replay:
     def http(self, step):
         request = step['request']
         path = request['path']
-        for old, ours in self.ids.items():
-            path = path.replace(old, ours)
-        question = capture.question(step)
-        if question in self.indexes:
-            old, ours = self.indexes[question]
-            path = re.sub(r'index=(\d+)', lambda index: 'index=%d' % (ours + int(index[1]) - old), path)
-        waking = WAKING.get(step.get('name'))
+        for old, current in self.ids.items():
+            path = path.replace(old, current)
+        read = capture.read_key(step)
+        if read in self.indexes:
+            old, current = self.indexes[read]
+            path = re.sub(r'index=(\d+)', lambda index: 'index=%d' % (current + int(index[1]) - old), path)
+        waking = WAKING_WRITES.get(step.get('name'))
         if waking:
             threading.Timer(1.2, call, waking).start()
         json_or_text, response = call(step['at'], request['method'], path, request.get('body'))
         if isinstance(json_or_text, dict) and 'ID' in json_or_text and isinstance(step['response'].get('json'), dict):
             self.ids[step['response']['json']['ID']] = json_or_text['ID']
-        if question and 'X-Consul-Index' in response['headers']:
-            self.indexes[question] = int(step['response']['headers']['X-Consul-Index']), int(response['headers']['X-Consul-Index'])
+        if read and 'X-Consul-Index' in response['headers']:
+            self.indexes[read] = int(step['response']['headers']['X-Consul-Index']), int(response['headers']['X-Consul-Index'])
         if 'text' in response:
             response['text'] = HOPS.sub('', response['text'])
         if path == '/v1/agent/self':
-            own = response['json']
-            response['json'] = {'Config': own['Config'], 'Member': own['Member'], 'Stats': {'consul': own['Stats']['consul']}}
+            agent_self = response['json']
+            response['json'] = {'Config': agent_self['Config'], 'Member': agent_self['Member'], 'Stats': {'consul': agent_self['Stats']['consul']}}
         return response
 
 
 def main():
     command, out, groups = sys.argv[1], sys.argv[2], sys.argv[3:]
-    threading.Thread(target=asyncio.run, args=(line('127.0.43.200', '127.0.43.1', SERVER, 0.015),), daemon=True).start()
+    threading.Thread(target=asyncio.run, args=(delay_proxy('127.0.43.200', '127.0.43.1', SERVER, 0.015),), daemon=True).start()
     nodes = {'dc1': 5, 'dc2': 2, 'dc3': 1}
-    end = time.time() + 120
-    while not all(len(call(agent, 'GET', '/v1/catalog/nodes?dc=' + dc)[0]) == count for agent in (CLIENT, 'dc1-c2', 'dc1-s1', THERE, 'dc2-c1', 'dc3-s1') for dc, count in nodes.items()):
-        if time.time() > end:
-            sys.exit('the datacenters do not find each other')
+    deadline = time.time() + 120
+    while not all(len(call(agent, 'GET', '/v1/catalog/nodes?dc=' + dc)[0]) == count for agent in (CLIENT, 'dc1-c2', 'dc1-s1', REMOTE_SERVER, 'dc2-c1', 'dc3-s1') for dc, count in nodes.items()):
+        if time.time() > deadline:
+            sys.exit('timed out waiting for the datacenters to discover each other')
         time.sleep(0.5)
     register()
     for group in groups:
         with open(os.path.join(os.path.dirname(capture.__file__), 'captures', group + '.json')) as file:
             steps = json.load(file)['steps']
         replay = Replay(command)
-        answers = []
+        results = []
         for number, step in enumerate(steps):
-            BETWEEN.get((group, number), lambda: None)()
-            answers.append(capture.shorten(replay.answer(step)))
+            SETUP_ACTIONS.get((group, number), lambda: None)()
+            results.append(capture.shorten(replay.execute(step)))
         with open(os.path.join(out, group + '.json'), 'w') as file:
-            json.dump({'group': group, 'steps': answers}, file)
+            json.dump({'group': group, 'steps': results}, file)
 
 
 if __name__ == '__main__':

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""Makes the same random calls to Consul and to registry and reports where their answers differ.
+"""Differential test: sends the same random calls to Consul and to registry, and reports differences between the responses.
 
   random_calls.py CONSUL REGISTRY [--client] [--seed N] [--count N] [--minutes N]
 
-CONSUL and REGISTRY are the programs. Each runs as a server, with --client as a server and a client agent that is asked,
-on a loopback network of its own (127.x.1.0 and 127.x.2.0), with the same configuration.
+CONSUL and REGISTRY are the executables. Each runs as a single server or, with --client, as a server plus a client agent that receives
+the calls. Both use the same configuration, on separate loopback networks (127.x.1.0 and 127.x.2.0).
 
-A sequence is some calls that follow from a seed. After each write, the state that it may have changed is read and compared, too.
-The sequences of sequences.txt come first, then those of the seeds from --seed on. A sequence ends with its first difference.
-Each kind of difference is reported once, with the fewest calls that show it, in the form of sequences.txt. allow.txt names the
-differences that are meant. Exits with 1 when there are others.
+A sequence is a list of calls generated from a seed. After each write, the state that it may have changed is also read and compared.
+The sequences in sequences.txt run first, followed by generated ones starting at --seed. A sequence stops at its first difference.
+Each kind of difference is reported once, with a minimized sequence in the format of sequences.txt. Intended differences are listed in
+allow.txt. The script exits with 1 if it finds any others.
 """
 import argparse
 import base64
@@ -34,13 +34,13 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 HTTP, DNS, SERF, SERVER, SERF_WAN = 26500, 26600, 26301, 26300, 26302
 UUID = re.compile(r'[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}')
 
-# Part of all names in a sequence. Each run puts its own number there, so that it finds nothing of an earlier one, such as a lock-delay.
+# A placeholder in every name. Each run replaces it with a unique number, so that leftover state such as a lock-delay has no effect.
 RUN = '00000'
-# Stand for the ID that was answered last, and for the one before.
+# Placeholders for the most recently returned ID and the one before it.
 LAST, EARLIER = 'LAST-ID', 'EARLIER-ID'
-# INDEX stands for the X-Consul-Index of the last answer in the sequence, and "PUT late" for a body that comes after its head.
+# INDEX is a placeholder for the X-Consul-Index of the previous response. The method "PUT late" sends the body after a delay.
 
-# Requests without a token and agents have this one. The others are chosen by a parameter.
+# The token of the agents and of requests without a token. The other tokens are passed as a query parameter.
 MASTER = '22222222-2222-2222-2222-222222222222'
 RULES = [
     'service_prefix "web" { policy = "write" } node_prefix "" { policy = "read" }',
@@ -50,31 +50,31 @@ RULES = [
 ]
 TOKENS = ['33333333-3333-3333-3333-33333333333%d' % number for number in range(len(RULES))]
 
-# How long answers may differ that follow from a write an agent still has to tell its servers.
-PATIENCE = 10
+# Seconds for which responses may differ after a write, while the agent syncs it to the servers.
+SYNC_TIMEOUT_SECONDS = 10
 
 
 class Side:
-    """One of the two programs, as a server or as a server and a client agent."""
+    """A running Consul or registry: either one server, or a server and a client agent."""
 
-    def __init__(self, program, network, folder, client):
+    def __init__(self, executable, network, directory, client):
         self.address = network + '.1'
         self.ids = []
         self.index = '0'
         self.processes = []
-        self.log = os.path.join(folder, 'log')
+        self.log = os.path.join(directory, 'log')
         if client:
-            self.start(program, folder, 's1', network + '.2', server=True, bootstrap_expect=1)
-            self.start(program, folder, 'n1', self.address, retry_join=[network + '.2'])
+            self.start(executable, directory, 's1', network + '.2', server=True, bootstrap_expect=1)
+            self.start(executable, directory, 'n1', self.address, retry_join=[network + '.2'])
         else:
-            self.start(program, folder, 'n1', self.address, server=True, bootstrap_expect=1)
+            self.start(executable, directory, 'n1', self.address, server=True, bootstrap_expect=1)
         self.await_ready()
 
-    def start(self, program, folder, node, address, **settings):
+    def start(self, executable, directory, node, address, **settings):
         config = {
             'node_name': node,
             'node_id': '11111111-2222-3333-4444-5555555555' + node.encode().hex()[:2],
-            'data_dir': os.path.join(folder, node),
+            'data_dir': os.path.join(directory, node),
             'bind_addr': address,
             'client_addr': address,
             'ports': {'http': HTTP, 'dns': DNS, 'serf_lan': SERF, 'serf_wan': SERF_WAN, 'server': SERVER, 'grpc': -1},
@@ -88,19 +88,19 @@ class Side:
             'log_level': 'warn',
             **settings,
         }
-        file = os.path.join(folder, node + '.json')
+        file = os.path.join(directory, node + '.json')
         with open(file, 'w') as out:
             json.dump(config, out)
-        self.processes.append(self.run(['setpriv', '--pdeathsig', 'KILL', program, 'agent', '-config-file', file]))
+        self.processes.append(self.run(['setpriv', '--pdeathsig', 'KILL', executable, 'agent', '-config-file', file]))
 
     def run(self, command):
         with open(self.log, 'a') as log:
             return subprocess.Popen(command, stdout=log, stderr=log)
 
     def await_ready(self):
-        end = time.monotonic() + 120
-        while time.monotonic() < end:
-            # A client agent of Consul 1.7.3 may panic at its start, with status 2.
+        deadline = time.monotonic() + 120
+        while time.monotonic() < deadline:
+            # A Consul 1.7.3 client agent can panic at startup with exit status 2. Restart it.
             self.processes = [self.run(each.args) if each.poll() == 2 else each for each in self.processes]
             if not self.is_alive():
                 break
@@ -110,13 +110,13 @@ class Side:
             except OSError:
                 pass
             time.sleep(0.05)
-        sys.exit('an agent does not start:\n' + open(self.log).read()[-3000:])
+        sys.exit('an agent failed to start:\n' + open(self.log).read()[-3000:])
 
     def create_tokens(self):
         for token, rules in zip(TOKENS, RULES):
             self.call('PUT', '/v1/acl/policy', json.dumps({'Name': token, 'Rules': rules}))
-            made = self.call('PUT', '/v1/acl/token', json.dumps({'SecretID': token, 'AccessorID': token, 'Policies': [{'Name': token}]}))
-            assert made[0] == 200, made
+            created = self.call('PUT', '/v1/acl/token', json.dumps({'SecretID': token, 'AccessorID': token, 'Policies': [{'Name': token}]}))
+            assert created[0] == 200, created
 
     def is_alive(self):
         return all(process.poll() is None for process in self.processes)
@@ -127,27 +127,27 @@ class Side:
             process.wait()
 
     def call(self, method, path, body=None, late=False):
-        """Status, headers with names in lower case, and body. Status 0 is a connection that ended without an answer.
+        """Returns the status, the headers with lowercase names, and the body. Status 0 means that no response was received.
 
-        With `late` the body follows when the head has arrived, in two pieces.
+        With `late`, the body is sent after the headers, in two delayed chunks.
         """
         content = b'' if body is None else body.encode()
         head = '%s %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n' % (method, path)
         if body is not None:
             head += 'Content-Length: %d\r\n' % len(content)
         with socket.create_connection((self.address, HTTP), timeout=30) as connection:
-            answer = http.client.HTTPResponse(connection, method=method)
+            response = http.client.HTTPResponse(connection, method=method)
             try:
-                for piece in [head.encode() + b'\r\n', content[:1], content[1:]] if late else [head.encode() + b'\r\n' + content]:
-                    connection.sendall(piece)
+                for chunk in [head.encode() + b'\r\n', content[:1], content[1:]] if late else [head.encode() + b'\r\n' + content]:
+                    connection.sendall(chunk)
                     late and time.sleep(0.01)
-                answer.begin()
-                return answer.status, {name.lower(): value for name, value in answer.getheaders()}, answer.read()
-            except (http.client.HTTPException, OSError) as broken:
-                return 0, {}, repr(broken).encode()
+                response.begin()
+                return response.status, {name.lower(): value for name, value in response.getheaders()}, response.read()
+            except (http.client.HTTPException, OSError) as error:
+                return 0, {}, repr(error).encode()
 
     def wait(self, path):
-        """A connection on which the next answer to a read comes, and the present one."""
+        """Starts a blocking query. Returns its connection and the current response body."""
         _, headers, text = self.call('GET', path)
         connection = socket.create_connection((self.address, HTTP))
         change = '%sindex=%s&wait=60s' % ('&' if '?' in path else '?', headers.get('x-consul-index'))
@@ -155,18 +155,18 @@ class Side:
         return connection, text
 
     def resolve(self, kind, name, retries=3):
-        """An answer of the DNS in the form of `call`: the status is the code, 0 without an answer, the body the records in any order."""
+        """Sends a DNS query and returns the result like `call`. The status is the response code, or 0 on timeout. Records are sorted."""
         try:
-            answer = capture.dns_parse(capture.dns_query((self.address, DNS), name, kind))
-        except TimeoutError:  # Resolvers ask again, too.
+            response = capture.dns_parse(capture.dns_query((self.address, DNS), name, kind))
+        except TimeoutError:  # Retry, as a resolver would.
             return self.resolve(kind, name, retries - 1) if retries else (0, {}, b'')
-        records = {part: sorted(answer[part], key=json.dumps) for part in ('answer', 'authority', 'additional')}
-        return answer['rcode'], {}, json.dumps({**records, 'aa': answer['aa'], 'tc': answer['tc']}).encode()
+        records = {part: sorted(response[part], key=json.dumps) for part in ('answer', 'authority', 'additional')}
+        return response['rcode'], {}, json.dumps({**records, 'aa': response['aa'], 'tc': response['tc']}).encode()
 
-    def ask(self, call, run):
-        """Makes a call of a sequence. What only this side or this run has is put in, and taken out of the answer."""
+    def send(self, call, run):
+        """Sends one call of a sequence. Substitutes the values specific to this side and run in the request, and normalizes them in the response."""
         method, path, body = call
-        own = [
+        substitutions = [
             (RUN, '%05d' % run),
             (LAST, self.ids[-1] if self.ids else 'none'),
             (EARLIER, self.ids[-2] if len(self.ids) > 1 else 'none'),
@@ -174,7 +174,7 @@ class Side:
             ('127.0.0.1', self.address),
             ('1.0.0.127', '.'.join(reversed(self.address.split('.')))),
         ]
-        for word, value in own:
+        for word, value in substitutions:
             path = path.replace(word, value)
             body = body and body.replace(word, value)
         method, _, form = method.partition(' ')
@@ -183,7 +183,7 @@ class Side:
         text = content.decode(errors='replace')
         if method in ('PUT', 'POST') and status == 200:
             self.ids += [each for each in UUID.findall(text) if each not in self.ids]
-        for word, value in own[:1] + own[4:]:
+        for word, value in substitutions[:1] + substitutions[4:]:
             text = text.replace(value, word)
         text = re.sub(re.escape(self.address[:-1]), '127.0.0.', text)
         for number, value in enumerate(self.ids):
@@ -191,11 +191,11 @@ class Side:
         return status, headers, text
 
 
-# ---------------------------------------------------------------------------------------------------------------- what is asked
+# ---------------------------------------------------------------------------------------------------------------- call generation
 
 
 class Choices:
-    """Makes calls as clients write them; some have a member or a parameter that is odd or wrong."""
+    """Generates realistic calls. Some have an unusual or invalid field or parameter."""
 
     NAMES = ['web' + RUN, 'db' + RUN]
     IDS = NAMES + ['web%s-1' % RUN, 'web%s/a' % RUN]
@@ -209,8 +209,8 @@ class Choices:
     ADDRESS = ['10.0.0.1', '', 'db.example'], ['0.0.0.0', '::', 7, None, 'a b']
     PORT = [80, 8080, 0], ['80', -1, 70000, None, 1.5]
 
-    # The members of each object: values that are right, then odd ones. Names of nodes and IDs of services have one spelling:
-    # in Consul, another one removes services or leaves their checks behind. IDs of checks are not those that Consul makes itself.
+    # The fields of each object: valid values, then unusual ones. Node names and service IDs always use the same letter case, because
+    # Consul otherwise removes services or orphans their checks. Check IDs avoid the ones that Consul generates.
     CHECK = {
         'Name': (['alive', ''], [None, 5]),
         'CheckID': (CHECKS[:1], ['', 'a b']),
@@ -225,7 +225,7 @@ class Choices:
         'Header': ([{'A': ['b']}, None], [{'A': 'b'}]),
         'Method': (['GET', 'PUT', ''], [5]),
     }
-    # Consul first runs a check after a random part of its interval.
+    # Consul delays the first run of a check by a random fraction of its interval.
     KINDS = [
         {'TCP': '127.0.0.1:1', 'Interval': '1s'},
         {'HTTP': 'http://127.0.0.1:1/', 'Interval': '1s'},
@@ -265,7 +265,7 @@ class Choices:
         'ServiceChecks': ([[], None], [[{'ID': 'none'}], [{'ID': CHECKS[1]}]]),
     }
     VALUE = [base64.b64encode(value).decode() for value in (b'a', b'value', b'')] + [None], ['%%', 'dg', 'dg=', 'd g==']
-    # No key is empty: Consul 1.7.3 ends at the next write when a transaction has deleted all keys.
+    # Keys are never empty: after a transaction deletes all keys, Consul 1.7.3 crashes on the next write.
     KV_STEP = {
         'Key': (KEYS, []),
         'Value': VALUE,
@@ -301,37 +301,37 @@ class Choices:
 
     def __init__(self, seed):
         self.random = random.Random(seed)
-        # Most sequences are about few things, so that their calls have to do with each other.
-        self.tokens = [self.random.choice(TOKENS)] if self.often(0.2) else []
+        # Limit each sequence to one or two API groups, so that its calls interact.
+        self.tokens = [self.random.choice(TOKENS)] if self.chance(0.2) else []
         self.groups = self.random.choices([self.agent, self.catalog, self.kv, self.session, self.query, self.other], k=self.random.choice([1, 1, 2]))
 
     def one(self, *values):
         return self.random.choice(values)
 
-    def often(self, share):
-        return self.random.random() < share
+    def chance(self, probability):
+        return self.random.random() < probability
 
     def object(self, members, **fixed):
-        """Some of the members; one in four objects has an odd value or a name in another spelling."""
-        result = {**fixed, **{name: self.one(*members[name][0]) for name in members if self.often(0.3)}}
-        if self.often(0.25):
+        """Returns an object with a random subset of the fields. One in four has an unusual value, sometimes under a respelled name."""
+        result = {**fixed, **{name: self.one(*members[name][0]) for name in members if self.chance(0.3)}}
+        if self.chance(0.25):
             odd = self.one(*members)
             result[odd] = self.one(*members[odd][1] or members[odd][0])
-            if self.often(0.3):
+            if self.chance(0.3):
                 old = re.sub('(?<=[a-z])(?=[A-Z])', '_', odd).lower() if members in (self.SERVICE, self.CHECK) else odd
                 result[self.one(odd.lower(), odd.upper(), old)] = result.pop(odd)
         return result
 
     def check(self, **fixed):
-        return self.object(self.CHECK, **fixed, **self.one(*self.KINDS if self.often(0.9) else self.WRONG_KINDS))
+        return self.object(self.CHECK, **fixed, **self.one(*self.KINDS if self.chance(0.9) else self.WRONG_KINDS))
 
     def parameters(self, *choices, wrong=()):
-        """Each of the parameters one time in five."""
-        chosen = [choice for choice in choices if self.often(0.2)] + [choice for choice in wrong if self.often(0.03)]
+        """Returns a query string that includes each valid parameter with a probability of 20%, and each invalid one with 3%."""
+        chosen = [choice for choice in choices if self.chance(0.2)] + [choice for choice in wrong if self.chance(0.03)]
         return '?' + '&'.join(chosen) if chosen else ''
 
     def filter(self, kind):
-        return 'filter=' + quote(self.one(*self.FILTERS[kind] if self.often(0.85) else self.WRONG_FILTERS))
+        return 'filter=' + quote(self.one(*self.FILTERS[kind] if self.chance(0.85) else self.WRONG_FILTERS))
 
     def read(self, kind, path, *parameters):
         common = ['pretty', 'stale', 'consistent', 'dc=dc1', 'node-meta=version:1']
@@ -341,14 +341,14 @@ class Choices:
         method, path, body = self.one(*self.groups)()
         if not isinstance(body, (str, type(None))):
             body = json.dumps(body, ensure_ascii=False)
-        if self.tokens and method[:3] != 'DNS' and self.often(0.5):
+        if self.tokens and method[:3] != 'DNS' and self.chance(0.5):
             path += '%stoken=%s' % ('&' if '?' in path else '?', self.tokens[0])
-        return method + ' late' if body and self.often(0.05) else method, path, body
+        return method + ' late' if body and self.chance(0.05) else method, path, body
 
     def agent(self):
         name, identifier, check = self.one(*self.NAMES), quote(self.one(*self.IDS, 'none')), quote(self.one(*self.CHECKS, 'none'))
         checks = self.one({}, {}, {'Check': self.check()}, {'Checks': [self.check(), {'TTL': '30m'}]})
-        service = self.object(self.SERVICE, Name=name if self.often(0.95) else self.one('', None, 5, 'API' + RUN, name + '_x', name + '.y'), **checks)
+        service = self.object(self.SERVICE, Name=name if self.chance(0.95) else self.one('', None, 5, 'API' + RUN, name + '_x', name + '.y'), **checks)
         return self.one(
             ('PUT', '/v1/agent/service/register' + self.parameters('replace-existing-checks=true', wrong=['ns=default', 'replace-existing-checks=x']), service),
             ('PUT', '/v1/agent/service/register', service),
@@ -375,14 +375,14 @@ class Choices:
             'Datacenter': (['dc1', ''], ['none']),
         }
         parts = {}
-        if self.often(0.6):
+        if self.chance(0.6):
             parts['Service'] = self.object(self.NODE_SERVICE, Service=self.one(*self.NAMES))
-        if self.often(0.3):
+        if self.chance(0.3):
             parts['Check'] = self.object(self.NODE_CHECK, Name='alive')
-        if self.often(0.15):
+        if self.chance(0.15):
             parts['Checks'] = [self.object(self.NODE_CHECK, Name='alive') for _ in range(2)]
-        node = self.one(*self.NODES) if self.often(0.9) else self.one('', None, 'a b' + RUN)
-        address = '10.1.1.1' if self.often(0.9) else self.one('', None, 'host.example')
+        node = self.one(*self.NODES) if self.chance(0.9) else self.one('', None, 'a b' + RUN)
+        address = '10.1.1.1' if self.chance(0.9) else self.one('', None, 'host.example')
         return self.object(members, Node=node, Address=address, **parts)
 
     def catalog(self):
@@ -430,7 +430,7 @@ class Choices:
         lock = self.one('acquire', 'release') + '=' + self.one(LAST, EARLIER, 'none')
         steps = []
         for _ in range(self.one(1, 2, 3)):
-            verb = self.one(*self.KV_VERBS) if self.often(0.95) else self.one('x', '', 'SET')
+            verb = self.one(*self.KV_VERBS) if self.chance(0.95) else self.one('x', '', 'SET')
             steps.append({'KV': self.object(self.KV_STEP, Verb=verb, Key=self.one(*self.KEYS), Value=self.VALUE[0][0])})
         return self.one(
             ('PUT', '/v1/kv/' + key + self.parameters('flags=7', 'cas=0', 'cas=1', wrong=['flags=x', 'cas=x', lock]), self.one('a', 'b', '', 'long' * 9)),
@@ -457,7 +457,7 @@ class Choices:
         )
 
     def query(self):
-        service = self.object(self.QUERY_SERVICE, Service=self.one(*self.NAMES)) if self.often(0.95) else self.one({}, None, {'Service': ''})
+        service = self.object(self.QUERY_SERVICE, Service=self.one(*self.NAMES)) if self.chance(0.95) else self.one({}, None, {'Service': ''})
         query = self.object(self.QUERY, Name='query' + RUN, Service=service)
         identifier = self.one(LAST, LAST, 'query' + RUN, 'none', '11111111-2222-3333-4444-555555555555')
         return self.one(
@@ -497,7 +497,7 @@ class Choices:
 
 
 def effects(call):
-    """Reads that show what a write has changed."""
+    """Returns the reads that show the effects of a write, or an empty list if the call is not a write."""
     method, path, _ = call
     if method.split(' ')[0] in ('GET', 'HEAD', 'OPTIONS', 'DNS'):
         return []
@@ -511,15 +511,15 @@ def effects(call):
 # ------------------------------------------------------------------------------------------------------------------- comparison
 
 HEADERS = ['content-type', 'x-consul-knownleader', 'x-consul-effective-consistency', 'location', 'allow', 'content-encoding']
-# Whatever stands there.
-FREE = {'CreateIndex', 'ModifyIndex', 'Index', 'LTime', 'LastContact', 'ContentHash'}
-# Only we have them, as ConformanceIT says.
+# Fields whose values are not compared.
+IGNORED_VALUES = {'CreateIndex', 'ModifyIndex', 'Index', 'LTime', 'LastContact', 'ContentHash'}
+# Fields that only registry returns. See ConformanceIT.
 ADDED = {'Since', 'consul-version'}
 ABSENT = '(absent)'
 
 
 def comparable(text):
-    """The JSON value of a text without what may differ, or the text."""
+    """Returns the parsed JSON without the values that may differ, or the text itself if it is not JSON."""
     try:
         value = json.loads(text)
     except ValueError:
@@ -527,10 +527,10 @@ def comparable(text):
 
     def replace(part):
         if isinstance(part, dict):
-            return {name: None if name in FREE else replace(member) for name, member in part.items() if name not in ADDED}
+            return {name: None if name in IGNORED_VALUES else replace(member) for name, member in part.items() if name not in ADDED}
         if isinstance(part, list):
             members = [replace(member) for member in part]
-            # Lists of objects with random IDs are in the order of these.
+            # These lists are ordered by random IDs, so sort them by the normalized IDs.
             has_ids = members and all(isinstance(each, dict) and str(each.get('ID')).startswith('id-') for each in members)
             return sorted(members, key=lambda each: each['ID']) if has_ids else members
         return part
@@ -538,14 +538,14 @@ def comparable(text):
     return replace(value)
 
 
-def places(expected, actual, place=''):
-    """Where two values differ, each with what stands there."""
+def diff_values(expected, actual, place=''):
+    """Yields the path and both values of each difference."""
     if isinstance(expected, dict) and isinstance(actual, dict):
         for name in dict.fromkeys([*expected, *actual]):
-            yield from places(expected.get(name, ABSENT), actual.get(name, ABSENT), '%s.%s' % (place, name))
+            yield from diff_values(expected.get(name, ABSENT), actual.get(name, ABSENT), '%s.%s' % (place, name))
     elif isinstance(expected, list) and isinstance(actual, list) and len(expected) == len(actual):
         for one, other in zip(expected, actual):
-            yield from places(one, other, place + '[]')
+            yield from diff_values(one, other, place + '[]')
     elif isinstance(expected, list) and isinstance(actual, list):
         only = [[each for each in one if each not in other] for one, other in ((expected, actual), (actual, expected))]
         yield '%s: %d != %d entries (%.2000s != %.2000s)' % (place or 'body', len(expected), len(actual), *map(json.dumps, only))
@@ -554,7 +554,7 @@ def places(expected, actual, place=''):
 
 
 def differences(call, expected, actual):
-    """Descriptions of what differs in two answers. Refusals are compared by their status only."""
+    """Returns descriptions of the differences between two responses. Error responses are compared by status only."""
     template = re.sub(r'/[^/]*(%s|-ID|%%|none|[0-9a-f]{8}-)[^/]*' % RUN, '/*', call[1].split('?')[0])
     head = '%s %s ' % (call[0].replace(' late', ''), template)
     if expected[0] != actual[0]:
@@ -562,9 +562,9 @@ def differences(call, expected, actual):
         return [head + 'status: %s != %s (%.100s != %.100s)%s' % (expected[0], actual[0], expected[2], actual[2], token)]
     if expected[0] not in (200, 'NOERROR'):
         return []
-    found = [*places(comparable(expected[2]), comparable(actual[2]))]
+    found = [*diff_values(comparable(expected[2]), comparable(actual[2]))]
     found += ['%s: %s != %s' % (name, expected[1].get(name), actual[1].get(name)) for name in HEADERS if expected[1].get(name) != actual[1].get(name)]
-    # A check whose ID another service has gets its own: ID@SERVICE. What else differs follows from that.
+    # If another service already uses a check ID, registry renames the check to ID@SERVICE. Other differences are then only a consequence.
     return [head + each for each in dict.fromkeys([each for each in found if '@' in each] or found)]
 
 
@@ -577,65 +577,65 @@ class Comparison:
     def undeclared(self, found):
         return [each for each in found if not any(pattern.search(each) for pattern in self.allowed)]
 
-    def ask(self, call, patience):
-        """All that differs in the answers to one call. What a read answers may take a moment to be the same."""
-        end = time.monotonic() + patience
+    def send(self, call, sync_timeout):
+        """Sends a call to both sides and returns the differences. Retries a read until the responses match or the timeout expires."""
+        deadline = time.monotonic() + sync_timeout
         while True:
             self.calls += 1
-            found = differences(call, *(side.ask(call, self.runs) for side in self.sides))
-            if not self.undeclared(found) or effects(call) or time.monotonic() > end:
+            found = differences(call, *(side.send(call, self.runs) for side in self.sides))
+            if not self.undeclared(found) or effects(call) or time.monotonic() > deadline:
                 return found
             time.sleep(0.02)
 
     def wait(self, call):
-        """Has one of the reads that a write may change wait for that."""
+        """Starts a blocking query on both sides for one of the reads that the write may affect."""
         reads = [path for _, path, _ in effects(call) if not path.startswith('/v1/agent/')]
         if not reads:
             return None
         path = reads[self.calls % len(reads)].replace(RUN, '%05d' % self.runs)
         return path, [side.wait(path) for side in self.sides]
 
-    def unwoken(self, waits, patience):
-        """Whether a read still waits although its answer is another."""
+    def missed_wakeups(self, waits, sync_timeout):
+        """Returns a difference if the result changed and Consul woke the blocking query, but registry did not."""
         if not waits:
             return []
         path, pairs = waits
         try:
             changed = all(side.call('GET', path)[2] != before for side, (_, before) in zip(self.sides, pairs))
-            late = [changed and not select.select([connection], [], [], patience)[0] for connection, _ in pairs]
+            late = [changed and not select.select([connection], [], [], sync_timeout)[0] for connection, _ in pairs]
             return ['GET %s?index is not woken' % path] if late[1] and not late[0] else []
         finally:
             for connection, _ in pairs:
                 connection.close()
 
-    def run(self, sequence, patience=PATIENCE):
-        """The undeclared differences of the first call that has any."""
+    def run(self, sequence, sync_timeout=SYNC_TIMEOUT_SECONDS):
+        """Runs a sequence and returns the undeclared differences of the first call that has any."""
         self.runs += 1
-        found = next(filter(None, (self.follow(call, sequence, patience) for call in sequence)), [])
+        found = next(filter(None, (self.run_call(call, sequence, sync_timeout) for call in sequence)), [])
         for side in self.sides:
             clean(side)
         return self.undeclared(found)
 
-    def follow(self, call, sequence, patience):
-        """What ends a sequence: an undeclared difference, or one after which the two have not the same."""
+    def run_call(self, call, sequence, sync_timeout):
+        """Runs one call and returns the differences that end the sequence: undeclared ones, or any that leave the two states diverged."""
         waits = self.wait(call)
-        found = self.ask(call, patience)
+        found = self.send(call, sync_timeout)
         indexes = [side.index for side in self.sides]
         for read in effects(call) if not found else ():
-            seen = self.ask(read, patience)
+            seen = self.send(read, sync_timeout)
             found = [each for each in seen if '@' in each] or self.undeclared(seen)
             if found:
                 break
         for side, index in zip(self.sides, indexes):
             side.index = index
-        found = found or self.undeclared(self.unwoken(waits, patience))
+        found = found or self.undeclared(self.missed_wakeups(waits, sync_timeout))
         if not all(side.is_alive() for side in self.sides):
-            sys.exit('an agent has ended after %s\n%s' % (text(sequence), ''.join(open(side.log).read()[-3000:] for side in self.sides)))
-        # What follows a write that only one of them has refused says nothing new.
+            sys.exit('an agent exited after %s\n%s' % (text(sequence), ''.join(open(side.log).read()[-3000:] for side in self.sides)))
+        # If only one side rejected a write, the states have diverged and later differences are meaningless.
         return found if self.undeclared(found) or effects(call) else []
 
     def shorten(self, sequence, difference):
-        """Without the calls that the difference does not need."""
+        """Returns the sequence without the calls that are not needed to reproduce the difference."""
         for position in reversed(range(len(sequence))):
             rest = sequence[:position] + sequence[position + 1 :]
             if rest and difference in self.run(rest, 1):
@@ -644,11 +644,11 @@ class Comparison:
 
 
 def clean(side):
-    """Removes what a sequence has left."""
+    """Deletes the state that a sequence created."""
 
     def names(path, name=None):
         status, _, listed = side.call('GET', path)
-        while status != 200 and side.is_alive():  # An agent on a busy machine may have no leader for a moment.
+        while status != 200 and side.is_alive():  # On a busy host the cluster may briefly have no leader.
             status, _, listed = side.call('GET', path)
         return [quote(entry[name] if name else entry, safe='') for entry in json.loads(listed) or []]
 
@@ -675,20 +675,20 @@ def text(sequence):
 
 
 def sequences(arguments):
-    """Each with what names it."""
+    """Yields the name and the calls of each sequence."""
     with open(os.path.join(HERE, 'sequences.txt')) as file:
         for number, block in enumerate(file.read().strip().split('\n\n'), 1):
             yield 'sequence %d' % number, [tuple((line.split(' | ', 2) + [None])[:3]) for line in block.splitlines()]
-    end = time.monotonic() + arguments.minutes * 60
+    deadline = time.monotonic() + arguments.minutes * 60
     seed = arguments.seed
-    while time.monotonic() < end and seed < arguments.seed + arguments.count:
+    while time.monotonic() < deadline and seed < arguments.seed + arguments.count:
         choices = Choices(seed)
         yield 'seed %d' % seed, [choices.call() for _ in range(choices.random.randint(3, 12))]
         seed += 1
 
 
 def networks():
-    """Two loopback networks that no other run of this program has, and what keeps them."""
+    """Reserves two loopback networks. Returns the socket that holds the reservation, and the network prefixes."""
     for second in range(64, 255):
         guard = socket.socket()
         try:
@@ -710,14 +710,14 @@ def main():
     arguments = parser.parse_args()
     with open(os.path.join(HERE, 'allow.txt')) as file:
         allowed = [re.compile(pattern, re.S) for pattern in re.findall('^random "(.+)" ', file.read(), re.M)]
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit('ended'))
-    folder = tempfile.mkdtemp(prefix='random-calls')
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))
+    directory = tempfile.mkdtemp(prefix='random-calls')
     guard, (one, other) = networks()
     sides, kinds, count, start = [], {}, 0, time.monotonic()
     try:
-        for program, network in (arguments.consul, one), (arguments.registry, other):
-            os.mkdir(os.path.join(folder, network))
-            sides.append(Side(program, network, os.path.join(folder, network), arguments.client))
+        for executable, network in (arguments.consul, one), (arguments.registry, other):
+            os.mkdir(os.path.join(directory, network))
+            sides.append(Side(executable, network, os.path.join(directory, network), arguments.client))
         comparison = Comparison(*sides, allowed)
         for name, sequence in sequences(arguments):
             count += 1
@@ -729,7 +729,7 @@ def main():
     finally:
         for side in sides:
             side.close()
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
         guard.close()
     print('%d sequences, %d calls in %d s: %d kinds of undeclared differences' % (count, comparison.calls, time.monotonic() - start, len(kinds)))
     sys.exit(1 if kinds else 0)

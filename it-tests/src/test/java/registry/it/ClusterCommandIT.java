@@ -161,8 +161,9 @@ final class ClusterCommandIT {
             assertThat(keys.index().orElseThrow()).isGreaterThan(index);
             assertThat(lock(client)).as("no lock-delay").isEqualTo("true");
 
-            assertThat(cluster.send("start c1").path("error").asText()).contains("still runs");
-            assertThat(cluster.send("stop c1").path("error").asText()).contains("expected reset");
+            assertThat(cluster.send("start c1").path("error").asText()).contains("still running");
+            assertThat(cluster.send("stop c1").path("error").asText())
+                    .contains("expected \"reset\"");
             signal("KILL", cluster.pid("c1"));
             assertThat(cluster.send("start c1").has("error")).isFalse();
             assertThat(client.get("/v1/kv/lock", TIMEOUT).status()).isEqualTo(200);

@@ -47,7 +47,7 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
         var wakeUps = new Semaphore(0);
         return new HostMonitor(
                 Thread.ofVirtual()
-                        .name("machine")
+                        .name("host-monitor")
                         .start(() -> {
                             Map<String, String> before = Map.of();
                             while (!Thread.currentThread().isInterrupted()) {

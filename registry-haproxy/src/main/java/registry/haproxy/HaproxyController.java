@@ -127,9 +127,9 @@ final class HaproxyController implements AutoCloseable {
     }
 
     void start() {
-        threads.add(Thread.ofVirtual().name("published").start(published));
-        threads.add(Thread.ofVirtual().name("removed").start(removed));
-        threads.add(Thread.ofVirtual().name("reports").start(publisher));
+        threads.add(Thread.ofVirtual().name("published-services").start(published));
+        threads.add(Thread.ofVirtual().name("removed-services").start(removed));
+        threads.add(Thread.ofVirtual().name("report-publisher").start(publisher));
         threads.add(Thread.ofPlatform().name("reconciler").start(this::runReconciler));
     }
 

@@ -58,7 +58,8 @@ final class AccessControl implements AclFilter {
     /**
      * Returns the permissions that a credential grants.
      *
-     * @throws ApiException FORBIDDEN for an unknown token, or NO_LEADER if only the leader can tell
+     * @throws ApiException FORBIDDEN for an unknown token, or NO_LEADER if the token may not have
+     *     been replicated to this server yet
      */
     Authorizer resolve(State state, Credential credential) {
         if (credential instanceof Credential.ServerAuthority) {

@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** com.ecwid.consul:consul-api, which is what Spring Cloud Consul speaks through. */
+/**
+ * Tests {@code com.ecwid.consul:consul-api}, the client that Spring Cloud Consul used before
+ * version 5.
+ */
 final class Ecwid {
     private Ecwid() {}
 
@@ -29,7 +32,7 @@ final class Ecwid {
         service.setCheck(check);
         client.agentServiceRegister(service, Work.TOKEN);
         var first = client.getHealthServices(Work.NAME, passing(QueryParams.DEFAULT));
-        Work.check(first.getValue().isEmpty(), "nothing passes yet");
+        Work.check(first.getValue().isEmpty(), "no instance is passing yet");
         var woken =
                 CompletableFuture.supplyAsync(() ->
                         client.getHealthServices(

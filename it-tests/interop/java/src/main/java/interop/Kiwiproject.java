@@ -6,7 +6,7 @@ import org.kiwiproject.consul.Consul;
 import org.kiwiproject.consul.cache.ServiceHealthCache;
 import org.kiwiproject.consul.model.session.ImmutableSession;
 
-/** org.kiwiproject:consul-client, with its cache that watches. */
+/** Tests {@code org.kiwiproject:consul-client}, including its health cache. */
 final class Kiwiproject {
     private Kiwiproject() {}
 
@@ -26,9 +26,12 @@ final class Kiwiproject {
         try (var cache = ServiceHealthCache.newCache(consul.healthClient(), Work.NAME)) {
             cache.start();
             Work.check(cache.awaitInitialized(5, java.util.concurrent.TimeUnit.SECONDS), "cache");
-            Work.check(cache.getMap().isEmpty(), "nothing passes yet");
+            Work.check(cache.getMap().isEmpty(), "no instance is passing yet");
             agent.pass(id);
-            Work.within(5000, () -> cache.getMap().size() == 1, "the cache hears of the pass");
+            Work.within(
+                    5000,
+                    () -> cache.getMap().size() == 1,
+                    "the cache contains the passing instance");
         }
         var healthy = consul.healthClient().getHealthyServiceInstances(Work.NAME).getResponse();
         Work.check(healthy.get(0).getService().getMeta().get("k").equals("v"), "metadata");

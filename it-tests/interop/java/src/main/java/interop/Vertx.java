@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** io.vertx:vertx-consul-client, with its watch. */
+/** Tests {@code io.vertx:vertx-consul-client}, including its service watch. */
 final class Vertx {
     private Vertx() {}
 
@@ -57,7 +57,7 @@ final class Vertx {
                 })
                 .start();
         get(client.passCheck("service:" + id));
-        Work.within(5000, () -> passing.get() == 1, "the watch hears of the pass");
+        Work.within(5000, () -> passing.get() == 1, "the watch reports the passing instance");
 
         String key = Work.NAME + "/key";
         Work.check(get(client.putValue(key, "value")), "put");
@@ -86,7 +86,8 @@ final class Vertx {
         String policy =
                 get(client.createAclPolicy(new AclPolicy().setName(Work.NAME).setRules(rules)));
         Work.check(get(client.readPolicy(policy)).getRules().equals(rules), "policy");
-        Work.check(get(client.readPolicyByName(Work.NAME)).getId().equals(policy), "by name");
+        Work.check(
+                get(client.readPolicyByName(Work.NAME)).getId().equals(policy), "policy by name");
         get(
                 client.updatePolicy(
                         policy,

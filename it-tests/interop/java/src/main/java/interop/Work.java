@@ -2,35 +2,39 @@ package interop;
 
 import java.util.function.BooleanSupplier;
 
-/** What the clients' programs share. */
+/** Settings and assertions that the client tests share. */
 final class Work {
     static final String HOST = System.getenv("REGISTRY_HOST");
     static final int PORT = Integer.parseInt(System.getenv("REGISTRY_PORT"));
 
-    /** Empty without access control. */
+    /** The ACL token, or an empty string if ACLs are disabled. */
     static final String TOKEN = System.getenv("CLIENT_TOKEN");
 
     static final String NAME = "java-" + Long.toHexString(System.nanoTime());
 
     private Work() {}
 
-    static void check(boolean so, String what) {
-        if (!so) {
-            throw new IllegalStateException("not so: " + what);
+    static void check(boolean condition, String description) {
+        if (!condition) {
+            throw new IllegalStateException("assertion failed: " + description);
         }
     }
 
-    static void within(long millis, BooleanSupplier so, String what) throws InterruptedException {
-        long end = System.nanoTime() + millis * 1_000_000;
-        while (!so.getAsBoolean()) {
-            check(System.nanoTime() < end, what);
+    static void within(long millis, BooleanSupplier condition, String description)
+            throws InterruptedException {
+        long deadline = System.nanoTime() + millis * 1_000_000;
+        while (!condition.getAsBoolean()) {
+            check(System.nanoTime() < deadline, description);
             Thread.sleep(20);
         }
     }
 
-    /** Some clients keep threads that would keep the process. */
-    static void done(String what) {
-        System.out.println(what);
+    /**
+     * Prints the summary and exits explicitly, because some clients leave non-daemon threads
+     * running.
+     */
+    static void done(String summary) {
+        System.out.println(summary);
         System.exit(0);
     }
 }

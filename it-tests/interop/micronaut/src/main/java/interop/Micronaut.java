@@ -13,8 +13,11 @@ import java.util.Map;
 import reactor.core.publisher.Flux;
 
 /**
- * A service with an instance at port 2 of the other datacenter, which gets one at port 1 of this
- * one and loses it. The argument is the HTTP port of this datacenter's agent.
+ * Tests Micronaut's discovery across datacenters. The service has an instance on port 2 in the
+ * remote datacenter. The client must switch to a local instance on port 1 when it is registered,
+ * and switch back when it is deregistered.
+ *
+ * <p>The only argument is the HTTP port of the local agent.
  */
 final class Micronaut {
     private Micronaut() {}
@@ -42,18 +45,18 @@ final class Micronaut {
         System.exit(0);
     }
 
-    private static void put(String agent, String what, String body) throws Exception {
-        var uri = URI.create("http://" + agent + "/v1/agent/service/" + what);
+    private static void put(String agent, String path, String body) throws Exception {
+        var uri = URI.create("http://" + agent + "/v1/agent/service/" + path);
         var request = HttpRequest.newBuilder(uri).PUT(BodyPublishers.ofString(body)).build();
         HttpClient.newHttpClient().send(request, BodyHandlers.discarding());
     }
 
     private static void await(ConsulClient client, int port) throws InterruptedException {
-        long end = System.nanoTime() + 20_000_000_000L;
+        long deadline = System.nanoTime() + 20_000_000_000L;
         List<Integer> ports = List.of();
         while (!ports.equals(List.of(port))) {
-            if (System.nanoTime() > end) {
-                System.out.println("ports " + ports + ", expected " + port);
+            if (System.nanoTime() > deadline) {
+                System.out.println("timed out: discovered ports " + ports + ", expected " + port);
                 System.exit(1);
             }
             Thread.sleep(50);

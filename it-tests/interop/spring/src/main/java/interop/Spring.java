@@ -19,8 +19,8 @@ import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 
 /**
- * Two instances of an application: one is asked for its health over HTTP, the other one sends
- * heartbeats.
+ * Tests Spring Cloud Consul with two instances of an application. One has an HTTP health check, and
+ * the other sends TTL heartbeats.
  */
 @SpringBootApplication
 @RestController
@@ -54,50 +54,57 @@ public class Spring {
 
     private static void run() throws Exception {
         configure("hello");
-        var asked = start("asked");
-        var beating =
+        var httpChecked = start("asked");
+        var ttlChecked =
                 start(
                         "beating",
                         "--spring.cloud.consul.discovery.heartbeat.enabled=true",
                         "--spring.cloud.consul.discovery.heartbeat.ttl=5s");
 
-        var discovery = asked.getBean(DiscoveryClient.class);
-        within(20, () -> discovery.getInstances(NAME).size() == 2, "both are found and pass");
+        var discovery = httpChecked.getBean(DiscoveryClient.class);
+        within(
+                20,
+                () -> discovery.getInstances(NAME).size() == 2,
+                "both instances are discovered and passing");
         check(discovery.getServices().contains(NAME), "the service is listed");
         check(
                 ports(discovery)
-                        .equals(Stream.of(asked, beating).map(Spring::port).sorted().toList()),
+                        .equals(
+                                Stream.of(httpChecked, ttlChecked)
+                                        .map(Spring::port)
+                                        .sorted()
+                                        .toList()),
                 "ports");
         check(
                 discovery.getInstances(NAME).stream()
                         .allMatch(i -> "v".equals(i.getMetadata().get("k"))),
                 "metadata");
 
-        var balancer = beating.getBean(LoadBalancerClient.class);
+        var balancer = ttlChecked.getBean(LoadBalancerClient.class);
         check(
                 get(balancer.choose(NAME).getUri() + "/").equals("hello"),
-                "the configuration is that of the registry");
-        String health = get(url(asked) + "/actuator/health");
+                "the configuration comes from the KV store");
+        String health = get(url(httpChecked) + "/actuator/health");
         check(
                 health.contains("\"leader\"") && !health.contains("DOWN"),
-                "health tells of the registry: " + health);
+                "the health endpoint reports the registry leader: " + health);
 
         configure("changed");
-        for (var app : List.of(asked, beating)) {
+        for (var app : List.of(httpChecked, ttlChecked)) {
             within(
                     20,
                     () -> app.getEnvironment().getProperty("greeting", "").equals("changed"),
-                    "a change is heard of");
+                    "the configuration change is applied");
         }
 
-        asked.close();
+        httpChecked.close();
         check(
-                ports(beating.getBean(DiscoveryClient.class)).equals(List.of(port(beating))),
-                "who ends is deregistered");
-        beating.close();
+                ports(ttlChecked.getBean(DiscoveryClient.class)).equals(List.of(port(ttlChecked))),
+                "a stopped instance is deregistered");
+        ttlChecked.close();
         check(
                 get("http://" + AGENT + "/v1/health/service/" + NAME).equals("[]"),
-                "who ends is deregistered");
+                "a stopped instance is deregistered");
         System.out.println(
                 "registration, HTTP check, heartbeat, discovery, load balancer, configuration and its changes");
     }
@@ -118,8 +125,8 @@ public class Spring {
                                                 + System.getenv("CLIENT_TOKEN"),
                                         "--spring.cloud.consul.port="
                                                 + System.getenv("REGISTRY_PORT"),
-                                        // It waits for one context after the other, as long as this
-                                        // in seconds.
+                                        // The watch polls the configuration contexts one after
+                                        // another, and blocks this many seconds on each.
                                         "--spring.cloud.consul.config.watch.wait-time=1",
                                         "--spring.cloud.consul.config.watch.delay=100",
                                         "--spring.cloud.consul.discovery.hostname=127.0.0.1",
@@ -166,17 +173,17 @@ public class Spring {
         return HTTP.send(request(url).build(), BodyHandlers.ofString()).body();
     }
 
-    private static void check(boolean so, String what) {
-        if (!so) {
-            throw new IllegalStateException("not so: " + what);
+    private static void check(boolean condition, String description) {
+        if (!condition) {
+            throw new IllegalStateException("assertion failed: " + description);
         }
     }
 
-    private static void within(int seconds, BooleanSupplier so, String what)
+    private static void within(int seconds, BooleanSupplier condition, String description)
             throws InterruptedException {
-        long end = System.nanoTime() + seconds * 1_000_000_000L;
-        while (!so.getAsBoolean()) {
-            check(System.nanoTime() < end, what);
+        long deadline = System.nanoTime() + seconds * 1_000_000_000L;
+        while (!condition.getAsBoolean()) {
+            check(System.nanoTime() < deadline, description);
             Thread.sleep(50);
         }
     }

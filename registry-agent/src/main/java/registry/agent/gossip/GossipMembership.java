@@ -135,7 +135,7 @@ public final class GossipMembership implements Membership {
      */
     private final ScheduledExecutorService scheduler =
             Executors.newSingleThreadScheduledExecutor(
-                    Thread.ofPlatform().daemon().name("gossip-chores").factory());
+                    Thread.ofPlatform().daemon().name("gossip-scheduler").factory());
 
     /**
      * Loads the last known members from disk. The gossip port is not bound until {@link #open} is

@@ -23,7 +23,7 @@ import org.eclipse.jetty.util.Callback;
 final class DisconnectWatch implements Callback {
     /** The sentinel failure with which the watch cancels its read interest. */
     private static final Throwable RESPONSE_COMPLETED =
-            new Throwable("answered", null, false, false) {
+            new Throwable("response completed", null, false, false) {
                 private static final long serialVersionUID = 1L;
             };
 

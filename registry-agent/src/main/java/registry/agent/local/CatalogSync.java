@@ -402,7 +402,7 @@ final class CatalogSync implements AutoCloseable {
                         // shutdown.
                     }
                 };
-        watches.add(Thread.ofVirtual().name("own-entries").start(watch));
+        watches.add(Thread.ofVirtual().name("anti-entropy-watch").start(watch));
     }
 
     /**
@@ -434,7 +434,7 @@ final class CatalogSync implements AutoCloseable {
      */
     private void pushAll(Collection<String> groups) {
         var lastFailure = new AtomicReference<@Nullable ApiException>();
-        var threadFactory = Thread.ofVirtual().name("push-", 0).factory();
+        var threadFactory = Thread.ofVirtual().name("anti-entropy-push-", 0).factory();
         try (var threads = Executors.newFixedThreadPool(MAX_CONCURRENT_PUSHES, threadFactory)) {
             for (String group : groups) {
                 threads.execute(() -> {

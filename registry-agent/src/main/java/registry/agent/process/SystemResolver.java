@@ -36,7 +36,7 @@ public final class SystemResolver extends InetAddressResolverProvider {
                     return system.lookupByName(host, policy);
                 }
                 var lookup = new FutureTask<>(() -> system.lookupByName(host, policy));
-                Thread.ofPlatform().daemon().name("own-name").start(lookup);
+                Thread.ofPlatform().daemon().name("local-hostname-lookup").start(lookup);
                 try {
                     return lookup.get(1, TimeUnit.SECONDS);
                 } catch (InterruptedException | ExecutionException | TimeoutException e) {

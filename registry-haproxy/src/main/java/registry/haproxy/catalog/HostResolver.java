@@ -37,7 +37,8 @@ final class HostResolver implements AutoCloseable {
 
     /** A lookup blocks in native code, where it would pin the carrier of a virtual thread. */
     private static final ExecutorService LOOKUP_THREADS =
-            Executors.newCachedThreadPool(Thread.ofPlatform().name("lookup").daemon().factory());
+            Executors.newCachedThreadPool(
+                    Thread.ofPlatform().name("host-resolver").daemon().factory());
 
     /**
      * The order of preference for addresses: IPv4 first, and independent of the order of the DNS

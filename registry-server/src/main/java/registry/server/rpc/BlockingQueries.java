@@ -46,7 +46,7 @@ import registry.server.state.StateWatches;
  *       instead.
  * </ol>
  *
- * <p>This class is thread-safe. Thousands of queries may block at once, so callers should use
+ * <p>This class is thread-safe. Thousands of queries may block concurrently, so callers should use
  * virtual threads.
  */
 public final class BlockingQueries implements AutoCloseable {

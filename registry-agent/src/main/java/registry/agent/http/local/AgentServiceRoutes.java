@@ -161,7 +161,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
             // Reject even an empty sidecar definition, which would register a second, unreachable
             // service.
             throw ApiException.badRequest(
-                    "Request decode failed: Connect.SidecarService is not supported, there is no service mesh");
+                    "Request decode failed: Connect.SidecarService is not supported, because there is no service mesh");
         }
         return service;
     }

@@ -9,7 +9,7 @@ issue() { # name ca san
   printf "subjectAltName=DNS:%s\nextendedKeyUsage=serverAuth,clientAuth\n" "$3" > $1.ext
   openssl x509 -req -in $1.csr -CA $2.pem -CAkey $2.key -CAcreateserial -days $days -extfile $1.ext -out $1.pem 2>/dev/null
 }
-openssl ecparam -name prime256v1 -genkey -noout -out server.key   # SEC1, as consul tls makes
+openssl ecparam -name prime256v1 -genkey -noout -out server.key   # SEC1, the format that "consul tls" writes
 issue server ca server.dc1.consul
 openssl genrsa -traditional -out client.key 2048 2>/dev/null      # PKCS#1
 issue client ca client.dc1.consul
