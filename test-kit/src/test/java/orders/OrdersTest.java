@@ -16,20 +16,20 @@ class OrdersTest {
     @RegisterExtension static final TestCluster cluster = TestCluster.of(3);
 
     @BeforeEach
-    void forgetOrders() {
+    void resetCluster() {
         cluster.reset();
     }
 
     @Test
-    void ordersGoOnWhenTheLeaderDies(URI registry) throws Exception {
+    void acceptsOrdersAfterLeaderFailure(URI registry) throws Exception {
         assertEquals(200, order("tea", registry));
         cluster.awaitLeader().kill();
         assertEquals(200, order("coffee", registry));
     }
 
-    /** Your application takes its place. */
-    private static int order(String what, URI registry) throws Exception {
-        URI key = registry.resolve("/v1/kv/orders/" + what);
+    /** Stands in for your application code. */
+    private static int order(String item, URI registry) throws Exception {
+        URI key = registry.resolve("/v1/kv/orders/" + item);
         var put = HttpRequest.newBuilder(key).PUT(BodyPublishers.noBody()).build();
         return HttpClient.newHttpClient().send(put, BodyHandlers.discarding()).statusCode();
     }

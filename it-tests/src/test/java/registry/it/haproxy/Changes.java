@@ -9,16 +9,23 @@ import java.util.concurrent.atomic.AtomicInteger;
 import registry.it.Ports;
 import registry.it.haproxy.Site.Instance;
 
-/** What comes and goes by intent, or by flapping. Each leaves three backends serving. */
+/**
+ * Scenarios that change the registered instances under load: deployments, a flapping check, a
+ * registry outage and the loss of all instances. Each scenario leaves three backends serving
+ * traffic.
+ */
 record Changes(Site site) {
-    /** How a change ended for the clients and for HAProxy. */
+    /** The failed requests and the HAProxy reloads that a scenario caused. */
     record Outcome(int failed, String failures, int reloads) {
         static Outcome of(OpenLoop load, int reloads) {
             return new Outcome(load.failed(), load.failures().toString(), reloads);
         }
     }
 
-    /** Milliseconds from registering a new instance to the end of the first request it serves. */
+    /**
+     * Returns the milliseconds from registering a new instance until it has served its first
+     * request.
+     */
     double registerToFirstRequest(int rate) {
         try (var load = new OpenLoop(site.front(), rate)) {
             load.runFor(Duration.ofMillis(500));
@@ -49,8 +56,10 @@ record Changes(Site site) {
     }
 
     /**
-     * Replaces all backends one by one; drained, an old one ends when nobody is connected to it any
-     * more, otherwise it is killed while it still serves.
+     * Replaces all backends one at a time.
+     *
+     * @param drained whether each old backend is deregistered and drained before it is stopped,
+     *     instead of being killed while it serves traffic
      */
     Outcome replaceAll(int rate, boolean drained) {
         int before = site.reloads();
@@ -78,14 +87,18 @@ record Changes(Site site) {
     }
 
     /**
-     * A flap's cost.
+     * The cost of a flapping check.
      *
-     * @param cpuPercent of one core, the companion's
-     * @param rightMillis from the last change to HAProxy having it
+     * @param cpuPercent the CPU usage of {@code registry-haproxy}, in percent of one core
+     * @param convergenceMillis the time for a status change to reach HAProxy after the flapping has
+     *     stopped
      */
     record Flap(Outcome outcome, double cpuPercent, double rightMillis, int changes) {}
 
-    /** Flips an instance's check at {@code hertz}, a failed state last and then a passing one. */
+    /**
+     * Toggles the check of one instance {@code hertz} times per second. Then sets it to critical
+     * and to passing, and measures how long each change takes to reach HAProxy.
+     */
     Flap flap(int rate, int hertz, Duration time) {
         Instance victim = site.instances().get(1);
         int before = site.reloads();
@@ -103,7 +116,8 @@ record Changes(Site site) {
             load.runFor(time);
             clock.shutdown();
             if (!clock.awaitTermination(30, TimeUnit.SECONDS)) {
-                throw new IllegalStateException("the registry does not take changes in time");
+                throw new IllegalStateException(
+                        "timed out waiting for the registry to accept the check updates");
             }
             double seconds = Figures.millisSince(begun) / 1e3;
             double cpu = site.companionFigures().cpu().minus(cpuBefore).toMillis() / 10.0 / seconds;
@@ -123,13 +137,17 @@ record Changes(Site site) {
     }
 
     /**
-     * The registry's absence.
+     * The result of a registry outage.
      *
-     * @param followsMillis from its return to the first request of an instance registered then
+     * @param catchUpMillis the time from the agent's restart until a newly registered instance has
+     *     served its first request
      */
     record Away(Outcome outcome, int served, double followsMillis) {}
 
-    /** The only agent is dead for {@code time}; the companion is killed and started meanwhile. */
+    /**
+     * Kills the only agent and restarts it after {@code time}. During the outage, {@code
+     * registry-haproxy} is also killed and restarted.
+     */
     Away registryAway(int rate, Duration time) {
         int before = site.reloads();
         Instance fresh = site.startBackend();
@@ -156,13 +174,14 @@ record Changes(Site site) {
     }
 
     /**
-     * All instances critical for a while, and healthy again.
+     * The result of all instances becoming critical and then passing again, for each {@code
+     * on_empty} policy.
      *
-     * @param keepFailed failed requests under {@code keep}
-     * @param dropMillis until the first failure under {@code drop}
-     * @param afterMillis the same under {@code after}
-     * @param recoveredMillis from their return to the first good answer, the slower of drop and
-     *     after
+     * @param keepFailed the number of failed requests with the {@code keep} policy
+     * @param dropMillis the time until the first failed request with the {@code drop} policy
+     * @param afterMillis the time until the first failed request with the {@code after} policy
+     * @param recoveredMillis the time from the instances passing again until requests succeed with
+     *     both {@code drop} and {@code after}
      */
     record Vanish(
             int keepFailed,
@@ -173,7 +192,10 @@ record Changes(Site site) {
             double recoveredMillis,
             int reloads) {}
 
-    /** One service served thrice, under the three policies. */
+    /**
+     * Fails the checks of all instances while the service is proxied three times, once with each
+     * {@code on_empty} policy.
+     */
     Vanish vanish(int rate, Duration after) {
         int[] ports = Ports.free(2);
         site.change(
@@ -194,7 +216,10 @@ record Changes(Site site) {
                 var wait = new OpenLoop(ports[1], rate)) {
             keep.runFor(Duration.ofSeconds(1));
             if (drop.failed() + wait.failed() > 0) {
-                throw new IllegalStateException("before: " + drop.failures() + wait.failures());
+                throw new IllegalStateException(
+                        "requests failed before the scenario started: "
+                                + drop.failures()
+                                + wait.failures());
             }
             long gone = System.nanoTime();
             all.forEach(instance -> site.check(instance, "fail"));
@@ -231,7 +256,10 @@ record Changes(Site site) {
                 .orElse(0);
     }
 
-    /** Of a request that began after {@code since}. */
+    /**
+     * Returns when the first successful request that was scheduled after {@code since} completed,
+     * or 0 if there is none.
+     */
     private static long firstGood(OpenLoop load, long since) {
         return load.samples().stream()
                 .filter(sample -> sample.isGood() && sample.intended() - since > 0)

@@ -21,7 +21,7 @@ final class EchoClient implements AutoCloseable {
 
     private static final int READ_TIMEOUT_MILLIS = 60_000;
 
-    // Frame types, flags and error codes of RFC 9113.
+    // These are the frame types, flags and error codes of RFC 9113.
     private static final int DATA = 0;
     private static final int HEADERS = 1;
     private static final int RST_STREAM = 3;
@@ -78,7 +78,10 @@ final class EchoClient implements AutoCloseable {
         return send("GET", "/");
     }
 
-    /** Like {@link #ping}, with the method and path to use if the protocol is HTTP. */
+    /**
+     * Sends one message and returns the name of the instance that responded. The method and path
+     * apply only to HTTP.
+     */
     String send(String method, String path) throws IOException {
         sent++;
         return switch (protocol) {
@@ -131,7 +134,7 @@ final class EchoClient implements AutoCloseable {
         var headers = new ByteArrayOutputStream();
         Map.of(":method", method, ":scheme", "http", ":authority", host, ":path", path)
                 .forEach((name, value) -> {
-                    // A literal field without indexing (RFC 7541, section 6.2.2).
+                    // Encode a literal header field without indexing (RFC 7541, section 6.2.2).
                     headers.write(0);
                     headers.write(name.length());
                     headers.writeBytes(name.getBytes(US_ASCII));
@@ -143,7 +146,10 @@ final class EchoClient implements AutoCloseable {
         return readHttp2Body(stream);
     }
 
-    /** Headers are not decoded. HAProxy's error pages are recognized by their HTML. */
+    /**
+     * Reads the response body of a stream. Headers are not decoded, so HAProxy's error pages are
+     * recognized by their HTML.
+     */
     private String readHttp2Body(int stream) throws IOException {
         var body = new StringBuilder();
         while (true) {

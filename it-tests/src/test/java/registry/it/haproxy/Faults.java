@@ -7,21 +7,25 @@ import java.util.Map;
 import registry.it.AgentProcess;
 import registry.it.haproxy.Site.Instance;
 
-/** What dies, and what happens to the requests meanwhile. Each leaves the site as it was. */
+/**
+ * Scenarios that kill or freeze backends and agents under load and measure the effect on requests.
+ * Each scenario restores the environment afterward.
+ */
 record Faults(Site site) {
     private static final Duration BEFORE = Duration.ofMillis(500);
     private static final Duration AFTER = Duration.ofSeconds(1);
 
     /**
-     * What a fault cost.
+     * The effect of a fault on requests.
      *
-     * @param outMillis from the fault until HAProxy sends nothing more to the backend
+     * @param removalMillis the time from the fault until HAProxy stops sending requests to the
+     *     backend
      */
     record Outcome(
             double outMillis, int failed, Map<String, Long> failures, int sent, String times) {
         @Override
         public String toString() {
-            return "out after %.0f ms, %d of %d requests failed %s, %s"
+            return "removed after %.0f ms, %d of %d requests failed %s, %s"
                     .formatted(outMillis, failed, sent, failures, times);
         }
     }
@@ -40,7 +44,10 @@ record Faults(Site site) {
                 () -> Site.signal(victim.process(), "CONT"));
     }
 
-    /** The first agent, which is the one that the companion asks, and a backend at once. */
+    /**
+     * Kills a backend together with the first agent, which is the one that {@code registry-haproxy}
+     * queries.
+     */
     Outcome killNode(int rate) {
         Instance victim = site.instances().get(1);
         AgentProcess agent = site.agent();
@@ -94,7 +101,10 @@ record Faults(Site site) {
         }
     }
 
-    /** Times from telling the registry that a check fails to being out of HAProxy. */
+    /**
+     * The times from reporting a check status to the registry until HAProxy has removed or restored
+     * the instance, and the number of failed requests.
+     */
     record Checks(List<Double> outMillis, List<Double> inMillis, int failed) {}
 
     Checks failChecks(int times, int rate) {

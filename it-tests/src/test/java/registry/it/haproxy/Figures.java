@@ -3,11 +3,15 @@ package registry.it.haproxy;
 import java.util.List;
 import java.util.SplittableRandom;
 
-/** Medians and the like. */
+/** Helper methods for benchmarks: quantiles, elapsed time and seeded random numbers. */
 final class Figures {
     private Figures() {}
 
-    /** What a share of {@code sorted} does not exceed; NaN of none. */
+    /**
+     * Returns the nearest-rank quantile of sorted values, or NaN if there are none.
+     *
+     * @param fraction the quantile to return, from 0 to 1
+     */
     static double share(double[] sorted, double share) {
         if (sorted.length == 0) {
             return Double.NaN;
@@ -33,7 +37,7 @@ final class Figures {
         return (System.nanoTime() - nanoTime) / 1e6;
     }
 
-    /** Its seed is printed, so that what it made can be made again. */
+    /** Returns a random number generator and prints its seed, so that a run can be reproduced. */
     static SplittableRandom random(String what) {
         long seed = Long.getLong("registry.seed", 1);
         System.err.println(what + ": seed " + seed);

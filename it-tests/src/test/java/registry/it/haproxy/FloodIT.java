@@ -31,9 +31,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
- * One client wants more than an agent has: 30 readers of 10 MB each, 700 large reads and 400 bodies
- * that do not end. HAProxy's companion has the same address and goes on following; a client at
- * another address gets all its answers.
+ * Verifies that one client cannot starve the others by overloading an agent. The client runs 30
+ * readers of 10 MB each, 700 readers of large keys, and 400 uploads whose bodies never complete.
+ * {@code registry-haproxy}, which has the same IP address, must keep receiving updates, and every
+ * request from another address must succeed.
  */
 @ResourceLock("load")
 final class FloodIT {
@@ -41,7 +42,7 @@ final class FloodIT {
 
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Of 530 KB each, as JSON. */
+    /** The number of large keys. Each is about 530 KB as JSON. */
     private static final int KEYS = 20;
 
     private static final int BODY = 2 << 20;
@@ -98,7 +99,7 @@ final class FloodIT {
         }
     }
 
-    /** Sends a request again whenever it has ended. */
+    /** Sends a request repeatedly until the test ends, with a pause after each attempt. */
     private void goOn(String target, String header, int length) {
         byte[] head =
                 "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n%s\r\n"
@@ -113,7 +114,8 @@ final class FloodIT {
                 socket.getInputStream().transferTo(OutputStream.nullOutputStream());
                 open.remove(socket);
             } catch (IOException e) {
-                // Refused, as it should be.
+                // The agent is expected to reject some of these requests by closing the
+                // connection.
             }
             LockSupport.parkNanos(PAUSE_NANOS);
         }
@@ -128,7 +130,8 @@ final class FloodIT {
             answers.add(ask(client, "tree/?recurse", null));
         }
         System.out.printf(
-                "flood: %d answers to others, in %d ms at most%n", answers.size(), longestMillis);
+                "flood: %d responses to the other client, max latency %d ms%n",
+                answers.size(), longestMillis);
         return answers;
     }
 

@@ -15,7 +15,10 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.AgentProcess;
 
-/** What the companion may no longer read is served on. */
+/**
+ * Verifies that {@code registry-haproxy} keeps the last known instances when its ACL token loses
+ * read permission.
+ */
 @ResourceLock("load")
 final class HaproxyAccessIT {
     private static final String ROOT = "root";
@@ -44,7 +47,8 @@ final class HaproxyAccessIT {
             for (String left : List.of(SERVICES, "")) {
                 allow(agent, left);
                 Site.await(() -> site.report().contains("token lacks read permission"));
-                // What is deregistered is served for two seconds.
+                // A deregistered instance keeps receiving traffic for two seconds, so run the load
+                // for longer than that.
                 load.runFor(Duration.ofMillis(2500));
                 allow(agent, SERVICES + NODES);
                 Site.await(() -> !site.report().contains("token lacks read permission"));

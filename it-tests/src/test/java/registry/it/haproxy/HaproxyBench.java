@@ -12,16 +12,17 @@ import java.util.stream.Stream;
 import registry.it.haproxy.Changes.Outcome;
 
 /**
- * Measures the packaged companion and prints the table. Counts show the worst run, times the
- * median.
+ * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. For
+ * counts the table shows the worst run, and for other measurements the median. Two environment
+ * variables control the benchmark:
  *
  * <ul>
- *   <li>{@code BENCH_RUNS=1}: how often each is measured, five times without it
- *   <li>{@code BENCH_ROWS=faults,hop}: only these of {@link #measure}
+ *   <li>{@code BENCH_RUNS=1}: the number of runs of each measurement (default: 5)
+ *   <li>{@code BENCH_ROWS=faults,hop}: the sections of {@link #measure} to run (default: all)
  * </ul>
  */
 final class HaproxyBench {
-    /** Somebody reloads HAProxy meanwhile. */
+    /** The interval of background HAProxy reloads, which simulate an operator or another tool. */
     private static final Duration RELOADS = Duration.ofSeconds(20);
 
     private static final Duration NO_RELOADS = Duration.ofDays(1);
@@ -38,7 +39,10 @@ final class HaproxyBench {
         this.wanted = wanted;
     }
 
-    /** Arguments: a directory for data and logs, the report. */
+    /**
+     * Runs the benchmark. The arguments are a directory for data and logs, which is emptied first,
+     * and the path of the report.
+     */
     public static void main(String[] arguments) throws IOException {
         Path work = Path.of(arguments[0]).toAbsolutePath();
         clear(work);
@@ -75,11 +79,14 @@ final class HaproxyBench {
         section("lag", 1, this::lag);
         section("reload-lag", 1, 1, NO_RELOADS, this::reloadLag);
         section("idle", 1, 1, NO_RELOADS, this::idle);
-        // With one backend, so that direct and through meet the same one.
+        // Use one backend, so that direct and proxied requests reach the same process.
         section("hop", 1, 1, RELOADS, this::hop);
     }
 
-    /** A site for the section, measured run by run; one that fails does not hide the others. */
+    /**
+     * Runs a section several times, each in a new environment. A failed run is reported and does
+     * not abort the others.
+     */
     private void section(String name, int agents, Consumer<Site> run) {
         section(name, agents, Site.BACKENDS, RELOADS, run);
     }
@@ -106,11 +113,11 @@ final class HaproxyBench {
         try {
             return Files.createDirectories(work.resolve(name + "-" + ++sites));
         } catch (IOException e) {
-            throw new IllegalStateException("no folder", e);
+            throw new IllegalStateException("failed to create the working directory", e);
         }
     }
 
-    /** Compilers, caches, and the pool of connections of HAProxy. */
+    /** Warms up JIT compilers, caches and HAProxy's connection pool. */
     private static void warmUp(Site site) {
         try (var load = new OpenLoop(site.front(), 500)) {
             load.runFor(Duration.ofSeconds(2));
@@ -122,7 +129,7 @@ final class HaproxyBench {
         Faults.Checks checks = new Faults(site).failChecks(100, 200);
         double p99 = Figures.share(checks.outMillis(), 0.99);
         System.err.printf(
-                "out p50 %.1f p99 %.1f max %.1f, in p50 %.1f p99 %.1f ms%n",
+                "removal p50 %.1f p99 %.1f max %.1f, restore p50 %.1f p99 %.1f ms%n",
                 Figures.median(checks.outMillis()),
                 p99,
                 Figures.max(checks.outMillis()),
@@ -197,7 +204,8 @@ final class HaproxyBench {
                 new HostileRegistrations(site, Figures.random("hostile registrations"))
                         .attack(200, 1_000);
         System.err.printf(
-                "%d refused by the registry, %d accepted and left out; intruders %s, unnamed %s%n",
+                "%d rejected by the registry, %d accepted but invalid; injections %s, "
+                        + "not reported in status %s%n",
                 outcome.refused(), outcome.accepted(), outcome.intruders(), outcome.unnamed());
         table.add(HaproxyRow.HOSTILE_IN, outcome.intruders().size());
         table.add(HaproxyRow.HOSTILE_FAILED, outcome.failed());
@@ -210,7 +218,7 @@ final class HaproxyBench {
         table.add(HaproxyRow.RESTART_WRONG, wrong(reloads, Reloads.Present.ALL));
         table.add(HaproxyRow.RESTART_ALONE_WRONG, wrong(reloads, Reloads.Present.NO_REGISTRY));
         table.add(HaproxyRow.RESTART_FILE_WRONG, wrong(reloads, Reloads.Present.NOBODY));
-        // A hundred in five runs.
+        // With the default of five runs, this makes 100 bursts in total.
         Reloads.Bursts bursts = reloads.bursts(20, 200);
         System.err.println(bursts);
         table.add(HaproxyRow.BURSTS_WRONG, bursts.wrong().size());
@@ -219,7 +227,7 @@ final class HaproxyBench {
 
     private static int wrong(Reloads reloads, Reloads.Present present) {
         List<String> wrong = reloads.restartHaproxy(present);
-        System.err.println("HAProxy restarted, " + present + ": wrong " + wrong);
+        System.err.println("HAProxy restarted, " + present + ": errors " + wrong);
         return wrong.size();
     }
 

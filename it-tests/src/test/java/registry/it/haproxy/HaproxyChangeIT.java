@@ -21,8 +21,8 @@ import registry.it.Ports;
 import registry.it.haproxy.Site.Instance;
 
 /**
- * Changes under load, and a registry that is away, cost no request. {@code make bench-haproxy} has
- * more of them, and faults.
+ * Verifies that changes under load and a registry outage cause no failed requests. {@code make
+ * bench-haproxy} covers more changes and also injects faults.
  */
 @ResourceLock("load")
 final class HaproxyChangeIT {
@@ -43,7 +43,9 @@ final class HaproxyChangeIT {
         Changes.Away away = new Changes(site).registryAway(RATE, Duration.ofSeconds(3));
         System.out.println("HAProxy: " + away);
         assertThat(away.outcome()).as(site.logs()).isEqualTo(new Changes.Outcome(0, "{}", 0));
-        assertThat(away.served()).as("kept").isEqualTo(Site.BACKENDS);
+        assertThat(away.served())
+                .as("backends still served during the outage")
+                .isEqualTo(Site.BACKENDS);
         assertThat(away.followsMillis()).isLessThan(SOON);
     }
 
@@ -51,13 +53,24 @@ final class HaproxyChangeIT {
     void allInstancesVanish() {
         Changes.Vanish vanish = new Changes(site).vanish(RATE, Duration.ofSeconds(1));
         System.out.println("HAProxy: " + vanish);
-        assertThat(vanish.keepFailed()).as("keep: failed\n%s", site.logs()).isZero();
-        assertThat(vanish.afterMillis()).as("after").isBetween(1_000.0, 1_000 + SOON);
-        assertThat(vanish.dropMillis()).as("drop").isLessThan(SOON);
-        assertThat(vanish.recoveredMillis()).as("recovered").isLessThan(SOON);
+        assertThat(vanish.keepFailed())
+                .as("failed requests with on_empty: keep\n%s", site.logs())
+                .isZero();
+        assertThat(vanish.afterMillis())
+                .as("time until requests fail with on_empty: after")
+                .isBetween(1_000.0, 1_000 + SOON);
+        assertThat(vanish.dropMillis())
+                .as("time until requests fail with on_empty: drop")
+                .isLessThan(SOON);
+        assertThat(vanish.recoveredMillis())
+                .as("time until requests succeed again")
+                .isLessThan(SOON);
     }
 
-    /** Its port is that of another service, or it is no longer the primary. */
+    /**
+     * Verifies that an instance stops receiving traffic when its port is reused by another service,
+     * or when it loses the {@code primary} tag.
+     */
     @Test
     void whatTheRegistryNoLongerGivesIsNotServed() {
         int[] ports = Ports.free(3);
@@ -85,8 +98,9 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Until it reports again, the judgement of the cluster is that of earlier data. With another
-     * session after a restart of its agent it would be missed for a moment.
+     * Verifies that {@code registry-haproxy} replaces an outdated report after its agent restarts,
+     * because the cluster's health summary uses the stored report until then. It must keep its
+     * session; with a new session, the report would briefly be missing.
      */
     @Test
     void anEarlierReportDoesNotStay() throws Exception {

@@ -31,9 +31,9 @@ import registry.it.haproxy.EchoClient.Protocol;
 import registry.it.haproxy.TrafficAudit.Message;
 
 /**
- * Random deployments, configuration edits, reloads and restarts run under HTTP/1.1, HTTP/2,
- * WebSocket and TCP clients that never retry. {@link TrafficAudit} decides which failures are
- * allowed.
+ * Runs random deployments, configuration edits, reloads and restarts under load from HTTP/1.1,
+ * HTTP/2, WebSocket and TCP clients that never retry. {@link TrafficAudit} decides which failures
+ * are allowed.
  */
 @Tag("soak")
 final class HaproxySoakIT {
@@ -56,10 +56,13 @@ final class HaproxySoakIT {
     private final int tcpPort = Ports.free(1)[0];
     private final Map<String, List<EchoBackend>> instances = new HashMap<>();
 
-    /** Instances that have left. They keep running, so that late traffic to them is noticed. */
+    /**
+     * The deregistered instances. Those that were not killed keep running, so that late traffic to
+     * them is detected.
+     */
     private final Deque<EchoBackend> departed = new ArrayDeque<>();
 
-    /** The ports of stopped instances. Any service may get them next. */
+    /** The ports of stopped instances, which any service may reuse. */
     private final Deque<Integer> freedPorts = new ArrayDeque<>();
 
     private final Deque<String> history = new ArrayDeque<>();

@@ -15,16 +15,19 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** What HAProxy says of itself, asked beside the companion. An absent HAProxy says nothing. */
+/**
+ * A client for HAProxy's admin and master sockets that is independent of {@code registry-haproxy}.
+ * Commands return an empty response if HAProxy is not running.
+ */
 record HaproxySocket(Path worker, Path master) {
     private static final int RUNNING = 2;
-    // FMAINT, RMAINT and the drains; CMAINT stays for ever on a server that was configured
-    // disabled.
+    // These flags are FMAINT, RMAINT, FDRAIN and IDRAIN. CMAINT is omitted because it stays set on
+    // a server that was configured as disabled, even after the server is enabled.
     private static final int NOT_SERVING = 0x01 | 0x20 | 0x08 | 0x10;
 
     /** One line of {@code show servers state}. */
     record Server(String name, int port, int state, int admin) {
-        /** Whether it is an instance to which new requests may go. */
+        /** Returns whether the server can receive new requests. */
         boolean isServing() {
             return state == RUNNING && (admin & NOT_SERVING) == 0 && port > 0;
         }
@@ -64,14 +67,17 @@ record HaproxySocket(Path worker, Path master) {
         return servers;
     }
 
-    /** The ports of the servers to which new requests may go. */
+    /** Returns the ports of the servers that can receive new requests. */
     Set<Integer> serving(String backend) {
         Set<Integer> ports = new TreeSet<>();
         servers(backend).stream().filter(Server::isServing).forEach(each -> ports.add(each.port()));
         return ports;
     }
 
-    /** Names of all frontends and backends, and those of servers as {@code backend/server}. */
+    /**
+     * Returns the rows of {@code show stat} as {@code proxy/name}, where the name is {@code
+     * FRONTEND}, {@code BACKEND} or that of a server.
+     */
     Set<String> proxies() {
         Set<String> names = new TreeSet<>();
         for (String line : ask("show stat").split("\n")) {
@@ -83,7 +89,10 @@ record HaproxySocket(Path worker, Path master) {
         return names;
     }
 
-    /** Connections that a server has at this moment. */
+    /**
+     * Returns the current number of connections to the server with the given port, or 0 if there is
+     * no such server.
+     */
     int connections(String backend, int port) {
         String name =
                 servers(backend).stream()
@@ -100,7 +109,7 @@ record HaproxySocket(Path worker, Path master) {
         return 0;
     }
 
-    /** The structure that the worker has loaded. */
+    /** Returns the version of the configuration that the current worker has loaded. */
     String version() {
         return ask("get var proc.cfgver").replaceAll("(?s).*<(\\d+)>.*", "$1");
     }
@@ -114,7 +123,7 @@ record HaproxySocket(Path worker, Path master) {
         return -1;
     }
 
-    /** As an operator does it, who does not wait for the end. */
+    /** Requests a reload through the master socket, without waiting for the new worker. */
     void reload() {
         ask(master, "reload");
     }

@@ -5,7 +5,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/** Collects the runs' figures, and lays them out as a Markdown table. */
+/** Collects the results of benchmark runs and formats them as a Markdown table. */
 final class HaproxyTable {
     private final Map<HaproxyRow, List<Double>> figures = new EnumMap<>(HaproxyRow.class);
 
@@ -16,7 +16,10 @@ final class HaproxyTable {
     @Override
     public String toString() {
         List<String[]> lines = new ArrayList<>();
-        lines.add(new String[] {"row", "ours", "worst", "runs", "best known", "aim", "met"});
+        lines.add(
+                new String[] {
+                    "measurement", "result", "worst", "runs", "best known", "target", "met"
+                });
         figures.forEach((row, runs) -> lines.add(cells(row, runs)));
         int columns = lines.getFirst().length;
         var widths = new int[columns];

@@ -13,8 +13,10 @@ import registry.it.ProcessStats;
 import registry.it.haproxy.Site.Instance;
 
 /**
- * Registrations made to break in, or to break. Those with a bad address or port must be left out
- * and named; those whose names are odd and whose addresses are fine may be served.
+ * Registers malicious instances that try to inject HAProxy configuration or runtime API commands,
+ * or to crash {@code registry-haproxy}. An instance with an invalid address or port must be
+ * excluded and reported by the {@code status} command. An instance with an unusual ID but a valid
+ * address may be served.
  */
 record HostileRegistrations(Site site, SplittableRandom random) {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -59,11 +61,12 @@ record HostileRegistrations(Site site, SplittableRandom random) {
     };
 
     /**
-     * How it ended.
+     * The result of an attack.
      *
-     * @param intruders listeners, proxies, servers and lines of the file that nobody asked for
-     * @param unnamed accepted by the registry, left out, and not in {@code status}
-     * @param lostBackends good ones that HAProxy does not serve
+     * @param injections the unexpected listeners, proxies, servers and configuration lines
+     * @param unreported the IDs of invalid instances that the registry accepted and that {@code
+     *     status} does not report
+     * @param lostBackends the number of valid backends that HAProxy no longer serves
      */
     record Outcome(
             int refused,
@@ -74,7 +77,7 @@ record HostileRegistrations(Site site, SplittableRandom random) {
             double followsMillis,
             int failed) {}
 
-    /** With {@code generated} random ones beside the fixed. */
+    /** Registers a fixed set of hostile instances and {@code generated} random ones under load. */
     Outcome attack(int rate, int generated) {
         int trap = registry.it.Ports.free(1)[0];
         Set<Integer> listening = ProcessStats.listeningPorts(site.haproxy().workerPid());
@@ -98,16 +101,16 @@ record HostileRegistrations(Site site, SplittableRandom random) {
             List<String> intruders = new ArrayList<>();
             ProcessStats.listeningPorts(site.haproxy().workerPid()).stream()
                     .filter(port -> !listening.contains(port))
-                    .forEach(port -> intruders.add("listens on " + port));
+                    .forEach(port -> intruders.add("unexpected listener on port " + port));
             site.haproxy().proxies().stream()
                     .filter(name -> !proxies.contains(name))
-                    .forEach(name -> intruders.add("has " + name));
+                    .forEach(name -> intruders.add("unexpected proxy or server " + name));
             site.configText()
                     .lines()
                     .filter(line -> line.contains("pwned") || line.contains("evil"))
-                    .forEach(line -> intruders.add("writes " + line));
+                    .forEach(line -> intruders.add("unexpected configuration line " + line));
             if (!site.isCompanionAlive()) {
-                intruders.add("the companion has ended");
+                intruders.add("registry-haproxy has exited");
             }
             List<String> unnamed = unnamed(mustBeNamed);
             int lost = good.size() - site.served(good);
@@ -117,8 +120,9 @@ record HostileRegistrations(Site site, SplittableRandom random) {
     }
 
     /**
-     * What {@code status} does not tell of. It is written when a round is over, and the good
-     * instance may serve before that.
+     * Returns the IDs that {@code status} still does not report after 60 seconds. Polling is
+     * necessary because the report is written at the end of a reconciliation, possibly after the
+     * valid instance has started serving.
      */
     private List<String> unnamed(List<String> ids) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
@@ -145,7 +149,8 @@ record HostileRegistrations(Site site, SplittableRandom random) {
         all.add(service("port-negative", "127.0.0.1", -1));
         all.add(service("any", "0.0.0.0", 80));
         all.add(service("many", "224.0.0.1", 80));
-        // Their addresses are fine, so they are instances like others, if dead ones.
+        // These instances have valid addresses, so they are treated like any other, although
+        // nothing listens there.
         all.add(service("long-" + "x".repeat(70_000), "127.0.0.77", 81));
         all.add(service("control-\u0001\u0007\u001b[2J", "127.0.0.77", 82));
         all.add(service("ünïcødé-\u2028-\uD83D\uDE00", "127.0.0.77", 83));
@@ -157,7 +162,7 @@ record HostileRegistrations(Site site, SplittableRandom random) {
                 text.append(PIECES[random.nextInt(PIECES.length)].replace("%d", "" + trap));
             }
             int port = random.nextInt(4) == 0 ? random.nextInt(-70_000, 140_000) : 80;
-            // Never an address: what is one would be an instance like others.
+            // The question mark ensures that the address is never valid by chance.
             all.add(service("gen-" + number + "-" + text, text + "?", port));
         }
         return all;
@@ -179,7 +184,8 @@ record HostileRegistrations(Site site, SplittableRandom random) {
     }
 
     /**
-     * In the catalogue, where nodes are only names; their address is a good backend's neighbour.
+     * Registers the same service ID on two external nodes through the catalog API, with the port of
+     * a valid backend but different addresses. Returns the number of rejected registrations.
      */
     private int twiceOnTwoNodes(int port) {
         int refused = 0;
@@ -198,7 +204,7 @@ record HostileRegistrations(Site site, SplittableRandom random) {
         try {
             var answer = Site.tryPut(site.agent(), path, JSON.writeValueAsString(body));
             if (!answer.isOk()) {
-                System.err.println("refused by the registry: " + answer.text().strip());
+                System.err.println("rejected by the registry: " + answer.text().strip());
             }
             return answer.isOk();
         } catch (JsonProcessingException e) {
@@ -206,7 +212,10 @@ record HostileRegistrations(Site site, SplittableRandom random) {
         }
     }
 
-    /** As much of an id as a terminal is shown: the first 40 characters, escaped as in Java. */
+    /**
+     * Returns the first 40 characters of an ID, with Java-style escapes as in the output of {@code
+     * status}.
+     */
     private static String printable(String id) {
         var text = new StringBuilder();
         for (char c : id.substring(0, Math.min(40, id.length())).toCharArray()) {

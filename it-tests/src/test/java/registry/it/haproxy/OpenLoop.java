@@ -24,10 +24,10 @@ import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 
 /**
- * GETs at a steady rate, whatever becomes of the ones before. Every other one has a connection of
- * its own, the rest use connections again, as browsers and proxies do. None is repeated. Times
- * count from the moment at which a request was to begin: when something stalls, those that wait for
- * it are seen to.
+ * An open-loop HTTP load generator, which sends GET requests at a fixed rate without waiting for
+ * earlier responses. Every second request opens a new connection, and the others reuse keep-alive
+ * connections. Requests are never retried. Latency is measured from the scheduled start of a
+ * request to avoid coordinated omission.
  */
 final class OpenLoop implements AutoCloseable {
     private static final int PATIENCE_MILLIS = 20_000;
@@ -43,11 +43,11 @@ final class OpenLoop implements AutoCloseable {
     private volatile boolean running = true;
 
     /**
-     * One request.
+     * The result of one request.
      *
-     * @param intended when it was to begin, {@link System#nanoTime}
-     * @param failure its kind, such as {@code status-503} or {@code read-timeout}; empty when it
-     *     was answered with 200
+     * @param scheduledNanos the {@link System#nanoTime} at which the request was scheduled to start
+     * @param failure the kind of failure, such as {@code status-503} or {@code read-timeout}, or an
+     *     empty string if the response had status 200
      */
     record Sample(long intended, long nanos, String text, String failure) {
         boolean isGood() {
@@ -59,7 +59,7 @@ final class OpenLoop implements AutoCloseable {
         }
     }
 
-    /** Begins at once. */
+    /** Creates the generator and starts sending immediately. */
     OpenLoop(int port, int perSecond) {
         this.target = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
         this.perSecond = perSecond;
@@ -84,13 +84,18 @@ final class OpenLoop implements AutoCloseable {
         }
     }
 
-    /** One request that was to begin at {@code intended}, on a connection of its own. */
+    /**
+     * Sends one request on a new connection, and measures its latency from {@code scheduledNanos}.
+     */
     static Sample send(InetSocketAddress target, long intended) {
         return send(target, intended, null);
     }
 
     /**
-     * @param idle connections to use, where this one goes afterwards; null for one of its own
+     * Sends one request.
+     *
+     * @param idle the pool of keep-alive connections to take from and return to, or null to use a
+     *     new connection and close it
      */
     private static Sample send(InetSocketAddress target, long intended, Queue<Socket> idle) {
         String stage = "connect";
@@ -161,7 +166,7 @@ final class OpenLoop implements AutoCloseable {
         return sent.get();
     }
 
-    /** Waits until requests of {@code time} more have been sent. */
+    /** Blocks until as many more requests have been sent as the rate yields in {@code time}. */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);
         Awaitility.await()
@@ -172,7 +177,8 @@ final class OpenLoop implements AutoCloseable {
     }
 
     /**
-     * When the first good answer with {@code text} was there, of the requests after {@code from}.
+     * Returns the earliest time after {@code from} at which a successful response with the body
+     * {@code text} arrived.
      */
     OptionalLong firstFrom(String text, long from) {
         return samples.stream()
@@ -182,7 +188,7 @@ final class OpenLoop implements AutoCloseable {
                 .min();
     }
 
-    /** Stops sending, and waits for the requests on their way. */
+    /** Stops sending and waits for the requests in flight. */
     OpenLoop stop() {
         running = false;
         Awaitility.await()
@@ -197,7 +203,7 @@ final class OpenLoop implements AutoCloseable {
         return List.copyOf(samples);
     }
 
-    /** How many failed, by kind. */
+    /** Returns the number of failed requests by kind of failure. */
     Map<String, Long> failures() {
         return samples.stream()
                 .filter(sample -> !sample.isGood())
@@ -210,7 +216,11 @@ final class OpenLoop implements AutoCloseable {
         return (int) samples.stream().filter(sample -> !sample.isGood()).count();
     }
 
-    /** The time that a share of the good requests did not exceed, in milliseconds. */
+    /**
+     * Returns a latency quantile of the successful requests in milliseconds.
+     *
+     * @param quantile the quantile to return, from 0 to 1
+     */
     double millis(double share) {
         double[] sorted =
                 samples.stream()
@@ -228,7 +238,7 @@ final class OpenLoop implements AutoCloseable {
             try {
                 socket.close();
             } catch (IOException e) {
-                // It was of no use any more.
+                // The connection is being discarded anyway.
             }
         }
     }

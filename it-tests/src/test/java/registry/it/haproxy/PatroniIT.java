@@ -34,20 +34,26 @@ import registry.it.AgentProcess;
 import registry.it.Ports;
 
 /**
- * A PostgreSQL pair under Patroni fails over behind the recipe of
- * docs/guides/postgresql-failover.md while pooled clients write. HAProxy's own log shows when each
+ * Tests the HAProxy configuration in {@code docs/guides/postgresql-failover.md} by failing over two
+ * PostgreSQL servers under Patroni while pooled clients write. HAProxy's log shows when each
  * connection was open and when each member was up.
  */
 @Tag("soak")
 final class PatroniIT {
     private static final int POOL_SIZE = 8;
 
-    /** The last clients reconnect for each write, to probe where new connections go. */
+    /**
+     * The number of clients that reconnect for each write, to probe where new connections are
+     * routed.
+     */
     private static final int RECONNECTING_CLIENTS = 2;
 
     private static final long CLOSE_DEADLINE_MILLIS = 1_000;
 
-    /** HAProxy takes the times of log lines and of connections from the clocks of two threads. */
+    /**
+     * The tolerance for comparing timestamps. HAProxy takes the times of log lines and of
+     * connections from the clocks of different threads.
+     */
     private static final long CLOCK_MARGIN_MILLIS = 50;
 
     private static final String LOGGING =
@@ -117,14 +123,15 @@ final class PatroniIT {
         awaitWritesOn(first);
         startAsReplica(site, second);
 
-        // The former primary keeps running and accepts writes. Its pool is in an old worker.
+        // The former primary keeps running and accepts writes. The pooled connections to it belong
+        // to an old HAProxy worker.
         site.reloadHaproxy();
         awaitWritesOn(first);
         first.killPatroni();
         awaitWritesOn(second);
         startAsReplica(site, first);
 
-        // A planned switchover, after a restart of registry-haproxy.
+        // Perform a planned switchover after a restart of registry-haproxy.
         site.reloadHaproxy();
         site.killCompanion();
         site.startCompanion();
@@ -150,7 +157,7 @@ final class PatroniIT {
         awaitReplica(site, member);
     }
 
-    /** Waits until the member is a replica, and HAProxy has it as a server and has checked it. */
+    /** Waits until the member is a replica and HAProxy's health check has marked it as down. */
     private void awaitReplica(Site site, PatroniMember member) {
         await().atMost(3, MINUTES)
                 .ignoreExceptions()
@@ -226,7 +233,7 @@ final class PatroniIT {
             Long from = marks.floorKey(opened - CLOCK_MARGIN_MILLIS);
             assertThat(marks.subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS).values())
                     .as(
-                            "state of the member at the start of \"%s\", marks %s",
+                            "state of the member at the start of \"%s\", state changes %s",
                             connection.group(), marks)
                     .contains(true);
             marks.subMap(opened, true, closed, true).entrySet().stream()

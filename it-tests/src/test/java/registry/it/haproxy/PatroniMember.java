@@ -61,7 +61,8 @@ final class PatroniMember implements AutoCloseable {
     void start() throws IOException {
         List<String> command = new ArrayList<>();
         if (System.getProperty("user.name").equals("root")) {
-            // PostgreSQL does not run as root. In this namespace, root appears as nobody.
+            // PostgreSQL does not run as root. In this user namespace, root is mapped to the user
+            // "nobody".
             command.addAll(List.of("unshare", "--user", "--map-user=65534", "--map-group=65534"));
         }
         command.addAll(List.of("patroni", folder.resolve("patroni.yaml").toString()));

@@ -13,7 +13,10 @@ import java.nio.ByteBuffer;
 final class PostgresConnection implements AutoCloseable {
     private static final int PROTOCOL_VERSION = 3 << 16;
 
-    /** A DataRow starts with the number of columns and the length of the first one. */
+    /**
+     * The offset of the first value in a DataRow message, after the column count and the length of
+     * that value.
+     */
     private static final int FIRST_VALUE_OFFSET = 6;
 
     private final Socket socket;

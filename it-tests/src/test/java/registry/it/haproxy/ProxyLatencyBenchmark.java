@@ -12,13 +12,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What HAProxy adds to a request: one client, one request after another, direct and through in
- * turns.
+ * Measures the latency that HAProxy adds. One client sends sequential requests, alternating between
+ * batches that go directly to the backend and batches that go through HAProxy.
  */
 record ProxyLatencyBenchmark(Site site) {
     private static final byte[] KEEP = "GET / HTTP/1.1\r\nHost: web\r\n\r\n".getBytes(US_ASCII);
 
-    /** Medians in milliseconds. */
+    /** The median latencies in milliseconds. */
     record Pair(double direct, double through) {
         double added() {
             return through - direct;
@@ -26,8 +26,11 @@ record ProxyLatencyBenchmark(Site site) {
     }
 
     /**
-     * @param close whether each request has a connection of its own
-     * @param turns of {@code each} requests, direct and through
+     * Measures direct and proxied latency after one warm-up round.
+     *
+     * @param newConnections whether each request uses a new connection
+     * @param rounds the number of rounds, each with one direct and one proxied batch
+     * @param batchSize the number of requests in a batch
      */
     Pair measure(boolean close, int turns, int each) {
         int direct = site.instances().getFirst().port();

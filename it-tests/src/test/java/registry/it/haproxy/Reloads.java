@@ -13,19 +13,27 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.it.Ports;
 import registry.it.haproxy.Site.Instance;
 
-/** Changes of structure, and restarts of HAProxy that the companion has nothing to do with. */
+/**
+ * Scenarios for configuration changes that require a reload, and for HAProxy restarts that {@code
+ * registry-haproxy} did not initiate.
+ */
 record Reloads(Site site, SplittableRandom random) {
     private static final int MOST_EXTRAS = 6;
     private static final int REQUESTS = 60;
 
     /**
-     * How many bursts ended with what was written last.
+     * The result of a series of bursts.
      *
-     * @param reloads of the master, for all of them
+     * @param errors a description of each burst after which HAProxy did not converge to the last
+     *     configuration
+     * @param reloads the total number of HAProxy reloads
      */
     record Bursts(List<String> wrong, int reloads, int failed, String failures) {}
 
-    /** Each: two to six new inputs within 0 to 120 ms of one another, each with a SIGHUP. */
+    /**
+     * Runs bursts of configuration changes under load. Each burst writes two to six configurations
+     * up to 120 ms apart, and sends SIGHUP after each.
+     */
     Bursts bursts(int count, int rate) {
         int[] ports = Ports.free(MOST_EXTRAS);
         List<String> wrong = new ArrayList<>();
@@ -41,7 +49,7 @@ record Reloads(Site site, SplittableRandom random) {
                 }
                 if (!arrives(extras)) {
                     wrong.add(
-                            "burst %d: wanted %s, HAProxy has %s"
+                            "burst %d: expected %s, but HAProxy has %s"
                                     .formatted(burst, extras.keySet(), site.haproxy().proxies()));
                 }
             }
@@ -68,7 +76,10 @@ record Reloads(Site site, SplittableRandom random) {
         return services.toString();
     }
 
-    /** In step with this input, and every service answers. */
+    /**
+     * Returns whether HAProxy converges to a configuration with these extra services and all of
+     * them respond.
+     */
     private boolean arrives(Map<String, Integer> extras) {
         var wanted = new TreeSet<>(extras.keySet());
         wanted.add(Site.WEB);
@@ -93,7 +104,7 @@ record Reloads(Site site, SplittableRandom random) {
         return names;
     }
 
-    /** What is there when HAProxy alone is killed and started. */
+    /** The processes that keep running while HAProxy is killed and restarted. */
     enum Present {
         ALL,
         NO_REGISTRY,
@@ -101,8 +112,8 @@ record Reloads(Site site, SplittableRandom random) {
     }
 
     /**
-     * Replaces an instance, kills HAProxy, starts it by hand, and returns what was wrong with its
-     * first answers.
+     * Replaces an instance, then kills HAProxy and starts it again. Returns a description of each
+     * error in the first 60 requests.
      */
     List<String> restartHaproxy(Present present) {
         Instance old = site.instances().getFirst();
@@ -149,13 +160,13 @@ record Reloads(Site site, SplittableRandom random) {
             if (!sample.isGood()) {
                 wrong.add("request " + number + ": " + sample.failure());
             } else if (!wanted.contains(sample.text())) {
-                wrong.add("request " + number + ": by " + sample.text());
+                wrong.add("request " + number + ": served by unexpected instance " + sample.text());
             }
             seen.add(sample.text());
             sample = OpenLoop.send(front, System.nanoTime());
         }
         wanted.removeAll(seen);
-        wanted.forEach(silent -> wrong.add("none by " + silent));
+        wanted.forEach(silent -> wrong.add("no request was served by " + silent));
         return wrong;
     }
 

@@ -17,9 +17,12 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import registry.it.Ports;
 
-/** Many services with many instances, which come and go all the time; nobody listens there. */
+/**
+ * Scenarios with many services whose instances are continuously deregistered and registered again.
+ * The instances exist only in the catalog; nothing listens on their ports.
+ */
 record Scale(Site site, int services, int size, List<Integer> ports) {
-    // So many instances are away at a time.
+    // The first changes only deregister, so about this many instances are absent at any time.
     private static final int AWAY = 60;
     private static final Duration LONGEST_LAG = Duration.ofSeconds(30);
 
@@ -28,10 +31,12 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
     }
 
     /**
-     * The cost and the lag of following.
+     * The propagation lag and the resource usage of a run.
      *
-     * @param lagMillis from the registry's answer to HAProxy having it, change by change
-     * @param residentMegabytes of the companion, at the end
+     * @param lagMillis for each change, the time from the registry's response until HAProxy has
+     *     applied it
+     * @param residentMegabytes the resident set size of {@code registry-haproxy} at the end of the
+     *     run
      */
     record Outcome(
             List<Double> lagMillis,
@@ -59,7 +64,7 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
         return measure(perSecond, time);
     }
 
-    /** Like {@link #follow}, while one configuration edit after another reloads HAProxy. */
+    /** Runs {@link #measureChurn} while continuous configuration edits reload HAProxy. */
     Outcome followDuringReloads(int perSecond, Duration time) {
         fillAndAwait();
         var done = new AtomicBoolean();
@@ -83,7 +88,10 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
         }
     }
 
-    /** Returns the CPU use of {@code registry-haproxy} without changes, in percent of a core. */
+    /**
+     * Returns the CPU usage of {@code registry-haproxy} while nothing changes, in percent of one
+     * core.
+     */
     double idleCpuPercent(Duration warmUp, Duration time) {
         fillAndAwait();
         pause(warmUp);
@@ -134,7 +142,8 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
                     1_000_000 / perSecond,
                     TimeUnit.MICROSECONDS);
             if (!done.await(time.toSeconds() * 3 + 90, TimeUnit.SECONDS)) {
-                throw new IllegalStateException(done.getCount() + " changes are not done");
+                throw new IllegalStateException(
+                        done.getCount() + " changes did not complete in time");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -150,7 +159,10 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
                 figures.residentBytes() / 1e6);
     }
 
-    /** Registers all, and has the companion follow them. */
+    /**
+     * Registers all instances and adds their services to the configuration of {@code
+     * registry-haproxy}.
+     */
     void fill() {
         for (int instance = 0; instance < services * size; instance++) {
             put(instance);
@@ -183,8 +195,10 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
     }
 
     /**
-     * Even ones take an instance away, odd ones bring one back: the first of those that HAProxy no
-     * longer serves, as an instance that is back before somebody looks was never seen to be away.
+     * Makes one change and returns the milliseconds until HAProxy has applied it. After the initial
+     * removals, even-numbered changes deregister an instance and odd-numbered changes register one
+     * again. An instance is registered again only after its removal has been observed, which could
+     * otherwise be missed.
      */
     private double change(int number, BlockingQueue<Integer> gone) throws InterruptedException {
         boolean away = number % 2 == 0 || number < AWAY;

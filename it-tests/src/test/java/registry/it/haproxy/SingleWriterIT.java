@@ -17,7 +17,10 @@ import registry.it.AgentProcess;
 import registry.it.Ports;
 import registry.it.haproxy.EchoClient.Protocol;
 
-/** Two HAProxys with {@code single_writer} use the same instance, and only one at a time. */
+/**
+ * Verifies that two HAProxy instances with {@code single_writer} route to the same service
+ * instance, and to only one at a time.
+ */
 final class SingleWriterIT {
     @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
     @AutoClose private final EchoBackend a = new EchoBackend("a", Ports.free(1)[0]);
@@ -30,7 +33,7 @@ final class SingleWriterIT {
     void allProxiesUseOneWriterThroughFailovers(
             @TempDir Path firstFolder, @TempDir Path secondFolder) throws Exception {
         try (Site first = start(firstFolder)) {
-            // The order of registration decides, not the order of the names.
+            // The writer is selected by order of registration, not by name.
             List.of(c, b, a).forEach(backend -> register(first, backend));
             awaitHandover(first, List.of(), c);
 
@@ -38,13 +41,14 @@ final class SingleWriterIT {
             first.put(agent, "/v1/agent/check/fail/service:c", "");
             awaitHandover(first, pool, b);
 
-            // Neither a recovery nor a new check output moves the role.
+            // Neither a recovered instance nor new check output changes the writer.
             first.put(agent, "/v1/agent/check/pass/service:c", "");
             first.put(agent, "/v1/agent/check/pass/service:b?note=changed", "");
             try (Site second = start(secondFolder)) {
                 awaitHandover(second, List.of(), b);
 
-                // This registry-haproxy sees neither the start nor the end of the maintenance.
+                // The first registry-haproxy is down during the entire maintenance, so it sees
+                // neither its start nor its end.
                 pool = connectInOldAndCurrentWorker(first, b);
                 first.killCompanion();
                 first.put(agent, "/v1/agent/service/maintenance/b?enable=true", "");
@@ -105,7 +109,10 @@ final class SingleWriterIT {
         return pool;
     }
 
-    /** Waits for the first connection to the new writer. By then the pool must have been closed. */
+    /**
+     * Waits for the first connection to the new writer, then asserts that all pooled connections to
+     * the old writer are already closed.
+     */
     private static void awaitHandover(Site site, List<EchoClient> pool, EchoBackend writer)
             throws IOException {
         await().atMost(90, SECONDS)

@@ -30,10 +30,17 @@ import registry.it.Ports;
 import registry.it.ProcessStats;
 
 /**
- * The whole picture on this machine, each part a process: agents that do not know of each other and
- * of which every one has all instances, three backends of the service {@code web}, HAProxy as
- * Debian's unit starts it, and the companion that keeps it in step. HAProxy is started and killed
- * by us, so that what the companion does and what an operator does stay apart.
+ * A complete local deployment in which each component is a separate process:
+ *
+ * <ul>
+ *   <li>one or more standalone agents, each of which has all instances registered;
+ *   <li>the backends of the service {@code web}, three by default;
+ *   <li>HAProxy in master-worker mode, as Debian's systemd unit starts it;
+ *   <li>{@code registry-haproxy}, which keeps HAProxy in sync.
+ * </ul>
+ *
+ * <p>This class starts and kills HAProxy itself, so that tests can distinguish an operator's
+ * actions from those of {@code registry-haproxy}.
  */
 final class Site implements AutoCloseable {
     static final String WEB = "web";
@@ -53,7 +60,7 @@ final class Site implements AutoCloseable {
     private int named;
     private boolean ownsAgents = true;
 
-    /** A backend's process, its name in the registry and its port. */
+    /** A backend with its service ID, port and process. */
     record Instance(String id, int port, Process process) {}
 
     private Site(Path folder) {
@@ -63,8 +70,8 @@ final class Site implements AutoCloseable {
     }
 
     /**
-     * Everything up, {@code web} served by three backends. Somebody reloads HAProxy again and
-     * again.
+     * Starts all components with three backends for {@code web}. HAProxy is reloaded every four
+     * seconds in the background, to simulate an operator or another tool.
      */
     static Site start(Path folder, int agents) {
         return start(folder, agents, BACKENDS, Duration.ofSeconds(4));
@@ -79,7 +86,10 @@ final class Site implements AutoCloseable {
     }
 
     /**
-     * @param token the companion's, empty for none
+     * Starts all components, using the given running agents, and waits until HAProxy serves all
+     * backends.
+     *
+     * @param token the ACL token of {@code registry-haproxy}, or an empty string for none
      */
     static Site start(
             Path folder, List<AgentProcess> agents, int backends, Duration reloads, String token) {
@@ -109,8 +119,9 @@ final class Site implements AutoCloseable {
     /**
      * Starts {@code registry-haproxy} and HAProxy without backends and without periodic reloads.
      *
-     * @param agent is not closed with the site, so that several sites can share it
-     * @param configure writes the configuration file
+     * @param agent the agent to use, which {@link #close} leaves running so that several
+     *     environments can share it
+     * @param configure a callback that writes the configuration file
      */
     static Site start(Path folder, AgentProcess agent, Consumer<Site> configure) {
         var site = new Site(folder);
@@ -158,9 +169,9 @@ final class Site implements AutoCloseable {
         }
     }
 
-    // The input.
-
-    /** The entry of {@code web} in the input, with more lines of it. */
+    /**
+     * Returns the configuration entry of the service {@code web}, with the given additional lines.
+     */
     String webService(String more) {
         return serviceEntry(WEB, front, "check: {path: /}\ndrain: 5s\n" + more);
     }
@@ -170,8 +181,8 @@ final class Site implements AutoCloseable {
     }
 
     /**
-     * Writes the input with these entries of services, or with what else follows there; a running
-     * companion is not told.
+     * Writes the configuration file with these service entries, which may be followed by a {@code
+     * publish} section. A running {@code registry-haproxy} is not notified.
      */
     void input(String services) {
         writeInput(
@@ -202,11 +213,15 @@ final class Site implements AutoCloseable {
             Path next = Files.writeString(folder.resolve("input.new"), text);
             Files.move(next, inputFile(), StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
-            throw new IllegalStateException("cannot write the input", e);
+            throw new IllegalStateException(
+                    "failed to write the registry-haproxy configuration file", e);
         }
     }
 
-    /** Has the running companion take other services, and waits until HAProxy has them. */
+    /**
+     * Replaces the configured services, sends SIGHUP to {@code registry-haproxy}, and waits until
+     * HAProxy has loaded the new configuration.
+     */
     void change(String services) {
         input(services);
         String before = socket.version();
@@ -214,7 +229,7 @@ final class Site implements AutoCloseable {
         try {
             await(() -> !socket.version().equals(before) && isInSync());
         } catch (RuntimeException e) {
-            throw new AssertionError("HAProxy does not take the change\n" + logs(), e);
+            throw new AssertionError("HAProxy did not load the new configuration\n" + logs(), e);
         }
     }
 
@@ -222,12 +237,10 @@ final class Site implements AutoCloseable {
         return folder.resolve("haproxy.yaml");
     }
 
-    // The companion.
-
     void startCompanion() {
         companion =
                 spawn(
-                        "companion",
+                        "registry-haproxy",
                         Launcher.registryHaproxy().toString(),
                         "run",
                         "-config",
@@ -272,12 +285,15 @@ final class Site implements AutoCloseable {
                 "");
     }
 
-    /** How often the companion has had HAProxy reloaded. */
+    /** Returns how many times {@code registry-haproxy} has reloaded HAProxy. */
     int reloads() {
-        return read(folder.resolve("companion.log")).split("reloading HAProxy").length - 1;
+        return read(folder.resolve("registry-haproxy.log")).split("reloading HAProxy").length - 1;
     }
 
-    /** Whether file and process have the same structure, with nothing on its way. */
+    /**
+     * Returns whether the HAProxy worker, the generated file and the desired state all have the
+     * same configuration version.
+     */
     boolean isInSync() {
         String loaded = socket.version();
         return !loaded.isEmpty()
@@ -285,12 +301,13 @@ final class Site implements AutoCloseable {
                 && report().replace(" ", "").contains("\"desiredVersion\":" + loaded + ",");
     }
 
-    /** The companion's last one. */
+    /**
+     * Returns the latest status report of {@code registry-haproxy} as JSON, or an empty string if
+     * there is none.
+     */
     String report() {
         return read(folder.resolve("data/status.json"));
     }
-
-    // HAProxy, as its unit starts it.
 
     void startHaproxy() {
         haproxy =
@@ -312,7 +329,8 @@ final class Site implements AutoCloseable {
                 .pollDelay(Duration.ZERO)
                 .ignoreExceptionsInstanceOf(ConditionTimeoutException.class)
                 .until(() -> {
-                    // HAProxy loses a request that arrives during another reload.
+                    // HAProxy ignores a reload request that arrives during another reload, so
+                    // retry.
                     socket.reload();
                     Awaitility.await()
                             .pollInterval(Duration.ofMillis(20))
@@ -321,7 +339,7 @@ final class Site implements AutoCloseable {
                 });
     }
 
-    /** Ends master and workers as the out-of-memory killer does. */
+    /** Kills the HAProxy master and its workers with SIGKILL, as the OOM killer does. */
     void killHaproxy() {
         List<ProcessHandle> workers = haproxy.descendants().toList();
         kill(haproxy);
@@ -331,14 +349,15 @@ final class Site implements AutoCloseable {
         });
     }
 
-    // Instances.
-
-    /** A new backend that answers, unknown to the registry. */
+    /** Starts a backend and waits until it responds. The backend is not registered. */
     Instance startBackend() {
         return startBackend(WEB + "-" + ++named, Ports.free(1)[0]);
     }
 
-    /** HAProxy, too, as it starts quickly: it answers every request with the name. */
+    /**
+     * Starts a backend that responds to every request with its ID. The backend is itself an HAProxy
+     * process, because HAProxy starts quickly.
+     */
     private Instance startBackend(String id, int port) {
         String config =
                 """
@@ -356,14 +375,14 @@ final class Site implements AutoCloseable {
         try (var input = process.getOutputStream()) {
             input.write(config.getBytes(UTF_8));
         } catch (IOException e) {
-            throw new IllegalStateException("cannot start a backend", e);
+            throw new IllegalStateException("failed to start a backend", e);
         }
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
         await(() -> OpenLoop.send(address, System.nanoTime()).isGood());
         return new Instance(id, port, process);
     }
 
-    /** Starts the backend anew that has died, on its port. */
+    /** Restarts a killed backend on the same port. */
     Instance restart(Instance dead) {
         Instance again = startBackend(dead.id(), dead.port());
         instances.computeIfPresent(dead.id(), (id, before) -> again);
@@ -371,8 +390,8 @@ final class Site implements AutoCloseable {
     }
 
     /**
-     * Registers it with all agents, passing, with an HTTP check and with a TTL check that we
-     * decide.
+     * Registers an instance with all agents, with two passing checks: an HTTP check, and a TTL
+     * check that the test controls.
      */
     void register(Instance instance) {
         register(instance, Duration.ofSeconds(1));
@@ -399,7 +418,11 @@ final class Site implements AutoCloseable {
                 .forEach(agent -> put(agent, "/v1/agent/service/deregister/" + instance.id(), ""));
     }
 
-    /** Sets the TTL check: {@code pass} or {@code fail}. */
+    /**
+     * Updates the instance's TTL check on all agents.
+     *
+     * @param result {@code pass} or {@code fail}
+     */
     void check(Instance instance, String verdict) {
         agents.forEach(
                 agent -> put(agent, "/v1/agent/check/" + verdict + "/ttl-" + instance.id(), ""));
@@ -423,9 +446,7 @@ final class Site implements AutoCloseable {
         }
     }
 
-    // Waiting.
-
-    /** Waits until HAProxy serves exactly what is registered. */
+    /** Waits until HAProxy serves exactly the registered instances. */
     void awaitServing() {
         Set<Integer> wanted = new TreeSet<>();
         instances.values().forEach(instance -> wanted.add(instance.port()));
@@ -437,13 +458,19 @@ final class Site implements AutoCloseable {
             await(() -> socket.serving(WEB).equals(wanted));
         } catch (RuntimeException e) {
             throw new AssertionError(
-                    "wanted " + wanted + ", served " + socket.serving(WEB) + "\n" + logs(), e);
+                    "expected ports "
+                            + wanted
+                            + ", but HAProxy serves "
+                            + socket.serving(WEB)
+                            + "\n"
+                            + logs(),
+                    e);
         }
     }
 
     /**
-     * How many of {@code wanted} HAProxy serves. It waits for all, as a busy machine may have one
-     * fail HAProxy's checks for a moment.
+     * Returns how many of the expected instances HAProxy serves. Waits for all of them first,
+     * because an instance may briefly fail HAProxy's health check on an overloaded host.
      */
     int served(List<Instance> wanted) {
         List<Integer> ports = wanted.stream().map(Instance::port).toList();
@@ -455,14 +482,18 @@ final class Site implements AutoCloseable {
         }
     }
 
-    /** Waits until {@code port} is served or is not; returns how long it took since then. */
+    /**
+     * Waits until HAProxy serves the port, or no longer serves it, and returns the milliseconds
+     * elapsed since {@code sinceNanos}.
+     */
     double millisUntil(int port, boolean served, long since) {
         await(() -> socket.serving(WEB).contains(port) == served);
         return Figures.millisSince(since);
     }
 
     /**
-     * Waits, looking after a millisecond, and then after a fifth of the time that it has waited.
+     * Waits up to 90 seconds for a condition. The polling interval starts at about a millisecond
+     * and grows by 20% with each poll.
      */
     static void await(Callable<Boolean> condition) {
         Awaitility.await()
@@ -474,8 +505,6 @@ final class Site implements AutoCloseable {
                 .atMost(PATIENCE)
                 .until(condition);
     }
-
-    // Processes.
 
     static void kill(Process process) {
         process.destroyForcibly();
@@ -502,13 +531,18 @@ final class Site implements AutoCloseable {
         try {
             return builder.start();
         } catch (IOException e) {
-            throw new IllegalStateException("cannot start " + name, e);
+            throw new IllegalStateException("failed to start " + name, e);
         }
     }
 
-    /** The ends of the logs, to be shown with a failure. */
+    /**
+     * Returns the tails of the logs of {@code registry-haproxy} and HAProxy, for failure messages.
+     */
     String logs() {
-        return "--- companion:\n" + tail("companion.log") + "--- haproxy:\n" + tail("haproxy.log");
+        return "--- registry-haproxy:\n"
+                + tail("registry-haproxy.log")
+                + "--- haproxy:\n"
+                + tail("haproxy.log");
     }
 
     private String tail(String name) {

@@ -15,24 +15,28 @@ import registry.it.haproxy.EchoClient.StreamRefusedException;
 
 /**
  * Compares what clients observe with what the test did to the instances. The only failures allowed
- * are those inside a killed instance, connections closed after the drain time, and HTTP/2 streams
- * that were refused as safe to retry. Instances are named {@code SERVICE-NUMBER}. Thread-safe.
+ * are requests in flight on a killed instance, connections closed after the drain timeout, and
+ * HTTP/2 streams that were refused and are safe to retry. Instances are named {@code
+ * SERVICE-NUMBER}. This class is thread-safe.
  */
 final class TrafficAudit {
-    /** How long an instance may receive traffic after it should have stopped, on a busy host. */
+    /**
+     * How long an instance may still receive traffic after its removal, to allow for an overloaded
+     * host.
+     */
     private static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
 
     private final Duration drain;
     private final Map<String, Instant> leftAt = new ConcurrentHashMap<>();
 
-    /** When the last socket of each killed instance was closed. */
+    /** The time at which the last socket of each killed instance was closed. */
     private final Map<String, Instant> kills = new ConcurrentHashMap<>();
 
     private final Queue<Rename> renames = new ConcurrentLinkedQueue<>();
     private final Map<String, Long> counts = new ConcurrentSkipListMap<>();
     private final Queue<String> violations = new ConcurrentLinkedQueue<>();
 
-    /** The time by which each instance that has left must receive no new requests. */
+    /** The time after which each removed instance must receive no new requests. */
     private final Map<String, Instant> removalDeadlines = new ConcurrentHashMap<>();
 
     private volatile boolean restarting;
@@ -118,7 +122,10 @@ final class TrafficAudit {
         }
     }
 
-    /** Without a known peer, the message must have been in flight when an instance was killed. */
+    /**
+     * Returns whether a killed instance explains the failure. If the peer is unknown, the message
+     * must have been in flight when an instance of its service was killed.
+     */
     private boolean wasKilled(Message message) {
         if (message.peer() != null) {
             return kills.containsKey(message.peer());

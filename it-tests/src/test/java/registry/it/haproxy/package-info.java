@@ -1,4 +1,7 @@
-/** The companion as it is packaged, with real agents, a real HAProxy and backends under load. */
+/**
+ * End-to-end tests and benchmarks of the packaged {@code registry-haproxy}, with real agents,
+ * HAProxy and backends under load.
+ */
 @NullMarked
 package registry.it.haproxy;
 

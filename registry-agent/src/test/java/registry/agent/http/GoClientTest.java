@@ -37,7 +37,7 @@ class GoClientTest {
             quoteCharacter = '`',
             value = {
                 "/v1/agent/service/register|{'Name':'a','Ports':[{'Name':'http','Port':80}]}|Ports is not supported and must be empty, but is [{'Name':'http','Port':80}]",
-                "/v1/agent/service/register|{'Name':'a','Connect':{'SidecarService':{}}}|Connect.SidecarService is not supported, there is no service mesh",
+                "/v1/agent/service/register|{'Name':'a','Connect':{'SidecarService':{}}}|Connect.SidecarService is not supported, because there is no service mesh",
                 "/v1/agent/service/register|{'Name':'a','Partition':'p'}|Partition is not supported and must be empty, but is 'p'",
                 "/v1/agent/check/register|{'Name':'a','Interval':'1s','OSService':'w'}|OSService is not supported and must be empty, but is 'w'"
             })
