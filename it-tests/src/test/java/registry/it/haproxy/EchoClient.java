@@ -156,7 +156,7 @@ final class EchoClient implements AutoCloseable {
             int lengthAndType = in.readInt();
             int type = lengthAndType & 0xff;
             int flags = in.readUnsignedByte();
-            boolean isOwn = in.readInt() == stream;
+            boolean isRequestStream = in.readInt() == stream;
             ByteBuffer payload = ByteBuffer.wrap(read(lengthAndType >>> 8));
             if (type == SETTINGS && (flags & ACK) == 0) {
                 writeFrame(SETTINGS, ACK, 0, new byte[0]);
@@ -165,12 +165,12 @@ final class EchoClient implements AutoCloseable {
                 if (payload.getInt() < stream) {
                     throw new StreamRefusedException();
                 }
-            } else if (type == RST_STREAM && isOwn) {
+            } else if (type == RST_STREAM && isRequestStream) {
                 int code = payload.getInt();
                 throw code == REFUSED_STREAM
                         ? new StreamRefusedException()
                         : new IOException("RST_STREAM " + code);
-            } else if ((type == DATA || type == HEADERS) && isOwn) {
+            } else if ((type == DATA || type == HEADERS) && isRequestStream) {
                 body.append(type == DATA ? US_ASCII.decode(payload) : "");
                 if ((flags & END_STREAM) != 0) {
                     if (body.isEmpty() || body.charAt(0) == '<' || body.indexOf("\n") >= 0) {

@@ -38,113 +38,117 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  */
 @ResourceLock("load")
 final class FloodIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The number of large keys. Each is about 530 KB as JSON. */
-    private static final int KEYS = 20;
+    private static final int KEY_COUNT = 20;
 
-    private static final int BODY = 2 << 20;
+    private static final int BODY_BYTES = 2 << 20;
 
-    @TempDir private Path folder;
-    @AutoClose private Site site;
-    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
-    private volatile boolean over;
-    private long longestMillis;
+    @TempDir private Path tempDir;
+    @AutoClose private HaproxyEnvironment site;
+    private final Set<Socket> openSockets = ConcurrentHashMap.newKeySet();
+    private volatile boolean stopped;
+    private long maxLatencyMillis;
 
     @BeforeEach
     void start() {
-        site = Site.start(folder, 1);
+        site = HaproxyEnvironment.start(tempDir, 1);
     }
 
     @Test
-    void oneClientHoldsNobodyUp() throws Exception {
+    void floodFromOneClientDoesNotStarveOthers() throws Exception {
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
-                HttpClient other =
+                HttpClient otherClient =
                         HttpClient.newBuilder()
                                 .localAddress(InetAddress.ofLiteral("127.0.0.2"))
                                 .build()) {
             byte[] value = new byte[400_000];
             new Random(1).nextBytes(value);
-            for (int n = 0; n < KEYS; n++) {
-                assertThat(ask(other, "tree/" + n, value)).isEqualTo(200);
+            for (int n = 0; n < KEY_COUNT; n++) {
+                assertThat(sendKvRequest(otherClient, "tree/" + n, value)).isEqualTo(200);
             }
-            new Scale(site, 200, 1).fill();
-            String body = "Content-Length: %d\r\n".formatted(BODY);
+            new ScaleScenarios(site, 200, 1).populate();
+            String contentLengthHeader = "Content-Length: %d\r\n".formatted(BODY_BYTES);
             for (int n = 0; n < 700; n++) {
-                String key = "GET /v1/kv/tree/" + n % KEYS;
-                threads.execute(() -> goOn(key, "", 0));
+                String key = "GET /v1/kv/tree/" + n % KEY_COUNT;
+                threads.execute(() -> sendRepeatedly(key, "", 0));
             }
             for (int n = 0; n < 30; n++) {
-                threads.execute(() -> goOn("GET /v1/kv/tree/?recurse", "", 0));
+                threads.execute(() -> sendRepeatedly("GET /v1/kv/tree/?recurse", "", 0));
             }
             for (int n = 0; n < 400; n++) {
-                threads.execute(() -> goOn("PUT /v1/agent/service/register", body, BODY - 1));
+                threads.execute(() ->
+                        sendRepeatedly(
+                                "PUT /v1/agent/service/register",
+                                contentLengthHeader,
+                                BODY_BYTES - 1));
             }
-            Future<List<Integer>> answers = threads.submit(() -> askUntilItIsOver(other));
+            Future<List<Integer>> statuses = threads.submit(() -> sendUntilStopped(otherClient));
             try {
                 for (int n = 0; n < 5; n++) {
                     site.register(site.startBackend());
                     site.awaitServing();
                 }
             } finally {
-                over = true;
-                for (Socket socket : open) {
+                stopped = true;
+                for (Socket socket : openSockets) {
                     socket.close();
                 }
             }
-            assertThat(answers.get()).isNotEmpty().containsOnly(200);
+            assertThat(statuses.get()).isNotEmpty().containsOnly(200);
             assertThat(site.agent().isAlive()).as(site.agent().logTail()).isTrue();
         }
     }
 
     /** Sends a request repeatedly until the test ends, with a pause after each attempt. */
-    private void goOn(String target, String header, int length) {
-        byte[] head =
+    private void sendRepeatedly(String target, String header, int length) {
+        byte[] requestHeader =
                 "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n%s\r\n"
                         .formatted(target, header)
                         .getBytes(US_ASCII);
-        while (!over) {
+        while (!stopped) {
             try (var socket =
                     new Socket(InetAddress.getLoopbackAddress(), site.agent().httpPort())) {
-                open.add(socket);
-                socket.getOutputStream().write(head);
+                openSockets.add(socket);
+                socket.getOutputStream().write(requestHeader);
                 socket.getOutputStream().write(new byte[length]);
                 socket.getInputStream().transferTo(OutputStream.nullOutputStream());
-                open.remove(socket);
+                openSockets.remove(socket);
             } catch (IOException e) {
                 // The agent is expected to reject some of these requests by closing the
                 // connection.
             }
-            LockSupport.parkNanos(PAUSE_NANOS);
+            LockSupport.parkNanos(RETRY_DELAY_NANOS);
         }
     }
 
-    private List<Integer> askUntilItIsOver(HttpClient client) throws Exception {
-        var answers = new ArrayList<Integer>();
-        while (!over) {
-            answers.add(ask(client, "small", new byte[100]));
-            answers.add(ask(client, "large", new byte[300_000]));
-            answers.add(ask(client, "large", null));
-            answers.add(ask(client, "tree/?recurse", null));
+    private List<Integer> sendUntilStopped(HttpClient client) throws Exception {
+        var statuses = new ArrayList<Integer>();
+        while (!stopped) {
+            statuses.add(sendKvRequest(client, "small", new byte[100]));
+            statuses.add(sendKvRequest(client, "large", new byte[300_000]));
+            statuses.add(sendKvRequest(client, "large", null));
+            statuses.add(sendKvRequest(client, "tree/?recurse", null));
         }
         System.out.printf(
                 "flood: %d responses to the other client, max latency %d ms%n",
-                answers.size(), longestMillis);
-        return answers;
+                statuses.size(), maxLatencyMillis);
+        return statuses;
     }
 
-    private int ask(HttpClient client, String key, byte[] value) throws Exception {
+    private int sendKvRequest(HttpClient client, String key, byte[] value) throws Exception {
         URI uri = URI.create("http://" + site.agent().http() + "/v1/kv/" + key);
         HttpRequest.Builder request =
-                HttpRequest.newBuilder(uri).version(HttpClient.Version.HTTP_1_1).timeout(PATIENCE);
+                HttpRequest.newBuilder(uri).version(HttpClient.Version.HTTP_1_1).timeout(TIMEOUT);
         if (value != null) {
             request.PUT(BodyPublishers.ofByteArray(value));
         }
-        long begun = System.nanoTime();
+        long startNanos = System.nanoTime();
         int status = client.send(request.build(), BodyHandlers.discarding()).statusCode();
-        longestMillis = Math.max(longestMillis, (System.nanoTime() - begun) / 1_000_000);
+        maxLatencyMillis = Math.max(maxLatencyMillis, (System.nanoTime() - startNanos) / 1_000_000);
         return status;
     }
 }

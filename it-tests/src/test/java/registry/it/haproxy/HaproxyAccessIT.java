@@ -21,58 +21,61 @@ import registry.it.AgentProcess;
  */
 @ResourceLock("load")
 final class HaproxyAccessIT {
-    private static final String ROOT = "root";
-    private static final String READER = "aaaaaaaa-1111-2222-3333-444444444444";
-    private static final String SERVICES = "service_prefix \"\" { policy = \"read\" }";
-    private static final String NODES = "node_prefix \"\" { policy = \"read\" }";
+    private static final String MANAGEMENT_TOKEN = "root";
+    private static final String READER_TOKEN = "aaaaaaaa-1111-2222-3333-444444444444";
+    private static final String SERVICE_READ_RULE = "service_prefix \"\" { policy = \"read\" }";
+    private static final String NODE_READ_RULE = "node_prefix \"\" { policy = \"read\" }";
 
-    @TempDir private Path folder;
+    @TempDir private Path tempDir;
 
     @Test
-    void aTokenThatLosesItsRights() throws Exception {
-        AgentProcess agent = AgentProcess.agent().denyByDefault("initial_management", ROOT).start();
-        allow(agent, SERVICES + NODES);
-        call(
+    void keepsServingWhenTokenLosesReadPermission() throws Exception {
+        AgentProcess agent =
+                AgentProcess.agent().denyByDefault("initial_management", MANAGEMENT_TOKEN).start();
+        setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
+        put(
                 agent,
                 "/v1/acl/token",
-                Map.of("SecretID", READER, "Policies", List.of(Map.of("Name", "reader"))));
-        try (Site site =
-                        Site.start(
-                                folder,
+                Map.of("SecretID", READER_TOKEN, "Policies", List.of(Map.of("Name", "reader"))));
+        try (HaproxyEnvironment site =
+                        HaproxyEnvironment.start(
+                                tempDir,
                                 List.of(agent),
-                                Site.BACKENDS,
+                                HaproxyEnvironment.BACKENDS,
                                 Duration.ofSeconds(4),
-                                READER);
-                var load = new OpenLoop(site.front(), 100)) {
-            for (String left : List.of(SERVICES, "")) {
-                allow(agent, left);
-                Site.await(() -> site.report().contains("token lacks read permission"));
+                                READER_TOKEN);
+                var load = new LoadGenerator(site.frontendPort(), 100)) {
+            for (String remainingRules : List.of(SERVICE_READ_RULE, "")) {
+                setPolicyRules(agent, remainingRules);
+                HaproxyEnvironment.await(
+                        () -> site.report().contains("token lacks read permission"));
                 // A deregistered instance keeps receiving traffic for two seconds, so run the load
                 // for longer than that.
                 load.runFor(Duration.ofMillis(2500));
-                allow(agent, SERVICES + NODES);
-                Site.await(() -> !site.report().contains("token lacks read permission"));
+                setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
+                HaproxyEnvironment.await(
+                        () -> !site.report().contains("token lacks read permission"));
             }
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
         }
     }
 
-    private static void allow(AgentProcess agent, String rules) throws Exception {
-        String found = agent.client().get("/v1/acl/policies", Duration.ofSeconds(10)).text();
+    private static void setPolicyRules(AgentProcess agent, String rules) throws Exception {
+        String policies = agent.client().get("/v1/acl/policies", Duration.ofSeconds(10)).text();
         String id =
-                Json.tree(found.getBytes(UTF_8))
+                Json.tree(policies.getBytes(UTF_8))
                         .valueStream()
                         .filter(policy -> policy.path("Name").asText().equals("reader"))
                         .map(policy -> "/" + policy.path("ID").asText())
                         .findFirst()
                         .orElse("");
-        call(agent, "/v1/acl/policy" + id, Map.of("Name", "reader", "Rules", rules));
+        put(agent, "/v1/acl/policy" + id, Map.of("Name", "reader", "Rules", rules));
     }
 
-    private static void call(AgentProcess agent, String path, Map<String, ?> body)
+    private static void put(AgentProcess agent, String path, Map<String, ?> body)
             throws IOException, InterruptedException {
-        RegistryClient.Response answer =
+        RegistryClient.Response response =
                 agent.client().put(path, Json.write(body), Duration.ofSeconds(10));
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 }

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.Ports;
-import registry.it.haproxy.Site.Instance;
+import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
  * Verifies that changes under load and a registry outage cause no failed requests. {@code make
@@ -27,44 +27,48 @@ import registry.it.haproxy.Site.Instance;
 @ResourceLock("load")
 final class HaproxyChangeIT {
     private static final int RATE = 200;
-    private static final double SOON = 30_000;
-    private static final Duration SHORT = Duration.ofSeconds(25);
+    private static final double MAX_DELAY_MILLIS = 30_000;
+    private static final Duration TIMEOUT = Duration.ofSeconds(25);
 
-    @TempDir private static Path folder;
-    @AutoClose private static Site site;
+    @TempDir private static Path tempDir;
+    @AutoClose private static HaproxyEnvironment site;
 
     @BeforeAll
     static void start() {
-        site = Site.start(folder, 1);
+        site = HaproxyEnvironment.start(tempDir, 1);
     }
 
     @Test
-    void theRegistryIsAway() {
-        Changes.Away away = new Changes(site).registryAway(RATE, Duration.ofSeconds(3));
-        System.out.println("HAProxy: " + away);
-        assertThat(away.outcome()).as(site.logs()).isEqualTo(new Changes.Outcome(0, "{}", 0));
-        assertThat(away.served())
+    void keepsServingDuringRegistryOutage() {
+        ChangeScenarios.OutageResult outage =
+                new ChangeScenarios(site).registryOutage(RATE, Duration.ofSeconds(3));
+        System.out.println("HAProxy: " + outage);
+        assertThat(outage.outcome())
+                .as(site.logs())
+                .isEqualTo(new ChangeScenarios.Outcome(0, "{}", 0));
+        assertThat(outage.served())
                 .as("backends still served during the outage")
-                .isEqualTo(Site.BACKENDS);
-        assertThat(away.followsMillis()).isLessThan(SOON);
+                .isEqualTo(HaproxyEnvironment.BACKENDS);
+        assertThat(outage.catchUpMillis()).isLessThan(MAX_DELAY_MILLIS);
     }
 
     @Test
-    void allInstancesVanish() {
-        Changes.Vanish vanish = new Changes(site).vanish(RATE, Duration.ofSeconds(1));
-        System.out.println("HAProxy: " + vanish);
-        assertThat(vanish.keepFailed())
+    void appliesOnEmptyPolicyWhenAllInstancesAreCritical() {
+        ChangeScenarios.EmptyServiceResult result =
+                new ChangeScenarios(site).failAllInstances(RATE, Duration.ofSeconds(1));
+        System.out.println("HAProxy: " + result);
+        assertThat(result.keepFailed())
                 .as("failed requests with on_empty: keep\n%s", site.logs())
                 .isZero();
-        assertThat(vanish.afterMillis())
+        assertThat(result.afterMillis())
                 .as("time until requests fail with on_empty: after")
-                .isBetween(1_000.0, 1_000 + SOON);
-        assertThat(vanish.dropMillis())
+                .isBetween(1_000.0, 1_000 + MAX_DELAY_MILLIS);
+        assertThat(result.dropMillis())
                 .as("time until requests fail with on_empty: drop")
-                .isLessThan(SOON);
-        assertThat(vanish.recoveredMillis())
+                .isLessThan(MAX_DELAY_MILLIS);
+        assertThat(result.recoveredMillis())
                 .as("time until requests succeed again")
-                .isLessThan(SOON);
+                .isLessThan(MAX_DELAY_MILLIS);
     }
 
     /**
@@ -72,28 +76,30 @@ final class HaproxyChangeIT {
      * or when it loses the {@code primary} tag.
      */
     @Test
-    void whatTheRegistryNoLongerGivesIsNotServed() {
+    void stopsRoutingToInstanceThatNoLongerMatches() {
         int[] ports = Ports.free(3);
-        site.change(
+        site.applyServices(
                 site.webService("")
-                        + Site.serviceEntry("invoices", ports[0], "check: {path: /}")
-                        + Site.serviceEntry("shop", ports[1], "check: {path: /}")
-                        + Site.serviceEntry("primary", ports[2], "service: db\ntags: [primary]"));
+                        + HaproxyEnvironment.serviceEntry("invoices", ports[0], "check: {path: /}")
+                        + HaproxyEnvironment.serviceEntry("shop", ports[1], "check: {path: /}")
+                        + HaproxyEnvironment.serviceEntry(
+                                "primary", ports[2], "service: db\ntags: [primary]"));
         Instance instance = site.startBackend();
         try {
             register(instance, "invoices", "");
             register(instance, "db", "primary");
-            Site.await(() -> answers(ports[0]) && answers(ports[2]));
+            HaproxyEnvironment.await(() -> responds(ports[0]) && responds(ports[2]));
             site.put(site.agent(), "/v1/agent/service/deregister/invoices", "");
             register(instance, "shop", "");
             register(instance, "db", "replica");
-            Site.await(() -> answers(ports[1]) && !answers(ports[0]) && !answers(ports[2]));
+            HaproxyEnvironment.await(
+                    () -> responds(ports[1]) && !responds(ports[0]) && !responds(ports[2]));
         } finally {
             for (String service : List.of("shop", "db")) {
                 site.put(site.agent(), "/v1/agent/service/deregister/" + service, "");
             }
             instance.process().destroyForcibly();
-            site.change(site.webService(""));
+            site.applyServices(site.webService(""));
         }
     }
 
@@ -103,21 +109,23 @@ final class HaproxyChangeIT {
      * session; with a new session, the report would briefly be missing.
      */
     @Test
-    void anEarlierReportDoesNotStay() throws Exception {
+    void replacesOutdatedReportAfterAgentRestart() throws Exception {
         RegistryClient registry = site.agent().client();
         String reports = "/v1/kv/registry-haproxy/?recurse";
-        JsonNode report = Json.tree(registry.get(reports, SHORT).body()).path(0);
+        JsonNode report = Json.tree(registry.get(reports, TIMEOUT).body()).path(0);
         String key = "/v1/kv/" + report.path("Key").asText();
         String session = report.path("Session").asText();
-        Site.await(() -> registry.get(key + "?raw", SHORT).text().contains("\"inSync\":true"));
+        HaproxyEnvironment.await(
+                () -> registry.get(key + "?raw", TIMEOUT).text().contains("\"inSync\":true"));
         site.agent().kill();
         site.agent().restart();
-        Site.await(() ->
-                registry.put(key + "?acquire=" + session, "earlier".getBytes(UTF_8), SHORT).isOk());
+        HaproxyEnvironment.await(() ->
+                registry.put(key + "?acquire=" + session, "earlier".getBytes(UTF_8), TIMEOUT)
+                        .isOk());
         Awaitility.await()
-                .atMost(SHORT)
-                .until(() -> registry.get(key + "?raw", SHORT).text().contains("inSync"));
-        assertThat(registry.get(key, SHORT).text()).contains(session);
+                .atMost(TIMEOUT)
+                .until(() -> registry.get(key + "?raw", TIMEOUT).text().contains("inSync"));
+        assertThat(registry.get(key, TIMEOUT).text()).contains(session);
     }
 
     private static void register(Instance instance, String service, String tag) {
@@ -129,16 +137,17 @@ final class HaproxyChangeIT {
                 body.formatted(service, instance.port(), tag));
     }
 
-    private static boolean answers(int port) {
-        return OpenLoop.send(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0)
-                .isGood();
+    private static boolean responds(int port) {
+        return LoadGenerator.send(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0)
+                .isSuccess();
     }
 
     @Test
-    void burstsOfChanges() {
-        Reloads.Bursts bursts = new Reloads(site, Figures.random("bursts")).bursts(3, RATE);
+    void convergesAfterBurstsOfConfigurationChanges() {
+        ReloadScenarios.BurstResult bursts =
+                new ReloadScenarios(site, Measurements.random("bursts")).runBursts(3, RATE);
         System.out.println("HAProxy: " + bursts);
-        assertThat(bursts.wrong()).as(site.logs()).isEmpty();
+        assertThat(bursts.errors()).as(site.logs()).isEmpty();
         assertThat(bursts.failed()).as(bursts.failures()).isZero();
     }
 }

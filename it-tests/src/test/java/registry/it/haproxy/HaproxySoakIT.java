@@ -38,7 +38,7 @@ import registry.it.haproxy.TrafficAudit.Message;
 @Tag("soak")
 final class HaproxySoakIT {
     private static final long SEED = Long.getLong("registry.seed", 1);
-    private static final Duration DRAIN = Duration.ofSeconds(5);
+    private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(5);
     private static final int MIN_INSTANCES = 2;
     private static final int MAX_INSTANCES = 6;
     private static final int CLIENTS_PER_PROTOCOL = 3;
@@ -49,10 +49,10 @@ final class HaproxySoakIT {
     @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    Path folder;
+    Path tempDir;
 
     private final SplittableRandom random = new SplittableRandom(SEED);
-    private final TrafficAudit audit = new TrafficAudit(DRAIN);
+    private final TrafficAudit audit = new TrafficAudit(DRAIN_TIMEOUT);
     private final int tcpPort = Ports.free(1)[0];
     private final Map<String, List<EchoBackend>> instances = new HashMap<>();
 
@@ -66,7 +66,7 @@ final class HaproxySoakIT {
     private final Deque<Integer> freedPorts = new ArrayDeque<>();
 
     private final Deque<String> history = new ArrayDeque<>();
-    private Site site;
+    private HaproxyEnvironment site;
     private int started;
     private int canaryPercent = 20;
     private int serverTimeoutSeconds = 100;
@@ -75,7 +75,7 @@ final class HaproxySoakIT {
 
     @Test
     void clientsSeeOnlyAllowedFailures() throws Exception {
-        site = Site.start(folder, agent, this::writeConfig);
+        site = HaproxyEnvironment.start(tempDir, agent, this::writeConfig);
         try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
             try {
                 for (String service : SERVICES) {
@@ -86,7 +86,7 @@ final class HaproxySoakIT {
                 }
                 Instant end = Instant.now().plus(Soak.LENGTH);
                 while (Instant.now().isBefore(end) && audit.violations().isEmpty()) {
-                    act();
+                    runRandomAction();
                     stopDepartedInstances();
                     pause(random.nextInt(1_000));
                 }
@@ -106,14 +106,14 @@ final class HaproxySoakIT {
             }
         }
         System.out.println("messages: " + audit.counts());
-        assertThat(audit.violations()).as("seed %d, logs in %s", SEED, folder).isEmpty();
+        assertThat(audit.violations()).as("seed %d, logs in %s", SEED, tempDir).isEmpty();
         for (Protocol protocol : Protocol.values()) {
             assertThat(audit.counts()).containsKey(protocol + " ok");
         }
     }
 
-    private void writeConfig(Site target) {
-        target.writeInput(
+    private void writeConfig(HaproxyEnvironment target) {
+        target.writeConfig(
                 "global: [log stdout format iso local0]\ndefaults: [log global, option dontlog-normal, option tcplog]",
                 """
                 frontends:
@@ -138,10 +138,10 @@ final class HaproxySoakIT {
                     drain: %4$ds
                 """
                         .formatted(
-                                target.front(),
+                                target.frontendPort(),
                                 backendOf("shop"),
                                 canaryPercent,
-                                DRAIN.toSeconds(),
+                                DRAIN_TIMEOUT.toSeconds(),
                                 serverTimeoutSeconds,
                                 tcpPort));
     }
@@ -154,7 +154,7 @@ final class HaproxySoakIT {
         return instances.computeIfAbsent(service, _ -> new ArrayList<>());
     }
 
-    private void act() throws IOException {
+    private void runRandomAction() throws IOException {
         String service = SERVICES.get(random.nextInt(SERVICES.size()));
         switch (random.nextInt(16)) {
             case 0, 1, 2, 3, 4, 5, 6 -> deploy(service);
@@ -176,7 +176,7 @@ final class HaproxySoakIT {
                 agent.kill();
                 agent.restart();
             }
-            default -> audit.restarting(this::restartCompanion);
+            default -> audit.restarting(this::restartRegistryHaproxy);
         }
     }
 
@@ -234,40 +234,41 @@ final class HaproxySoakIT {
     private void awaitServing(String service) {
         Set<Integer> ports =
                 instancesOf(service).stream().map(EchoBackend::port).collect(Collectors.toSet());
-        Site.await(() -> site.haproxy().serving(backendOf(service)).equals(ports));
+        HaproxyEnvironment.await(
+                () -> site.haproxy().servingPorts(backendOf(service)).equals(ports));
     }
 
     private void stopDepartedInstances() throws IOException {
-        while (!departed.isEmpty() && audit.hasObserved(departed.peek().name())) {
+        while (!departed.isEmpty() && audit.isObservationComplete(departed.peek().name())) {
             EchoBackend backend = departed.remove();
             backend.close();
             freedPorts.add(backend.port());
         }
     }
 
-    private void edit(String what) {
-        record(what);
+    private void edit(String description) {
+        record(description);
         writeConfig(site);
-        site.hangUpCompanion();
+        site.reloadRegistryHaproxy();
     }
 
     private void renameShop() {
         shopGeneration++;
         edit("rename the backend of shop to " + backendOf("shop"));
         awaitServing("shop");
-        Site.await(site::isInSync);
+        HaproxyEnvironment.await(site::isInSync);
     }
 
-    private void restartCompanion() {
+    private void restartRegistryHaproxy() {
         if (random.nextBoolean()) {
             record("kill registry-haproxy");
-            site.killCompanion();
+            site.killRegistryHaproxy();
         } else {
             record("stop registry-haproxy");
-            site.stopCompanion();
+            site.stopRegistryHaproxy();
         }
-        site.startCompanion();
-        Site.await(site::hasCompanionStarted);
+        site.startRegistryHaproxy();
+        HaproxyEnvironment.await(site::hasRegistryHaproxyStarted);
     }
 
     private void record(String action) {
@@ -284,10 +285,10 @@ final class HaproxySoakIT {
                         : List.of(Protocol.HTTP1, Protocol.HTTP2, Protocol.WEBSOCKET);
         for (Protocol protocol : protocols) {
             for (int count = 0; count < CLIENTS_PER_PROTOCOL; count++) {
-                SplittableRandom own = random.split();
+                SplittableRandom clientRandom = random.split();
                 clients.execute(() -> {
                     while (!stopped) {
-                        useConnection(protocol, service, own);
+                        useConnection(protocol, service, clientRandom);
                     }
                 });
             }
@@ -295,22 +296,27 @@ final class HaproxySoakIT {
     }
 
     /** Opens a connection and sends a random number of messages, or stops at the first failure. */
-    private void useConnection(Protocol protocol, String service, SplittableRandom own) {
+    private void useConnection(Protocol protocol, String service, SplittableRandom clientRandom) {
         Instant connected = Instant.now();
         var message = new Message(protocol, service, connected, connected, null);
         try (var client =
                 new EchoClient(
-                        protocol, protocol == Protocol.TCP ? tcpPort : site.front(), service)) {
+                        protocol,
+                        protocol == Protocol.TCP ? tcpPort : site.frontendPort(),
+                        service)) {
             String peer = null;
-            for (int left = own.nextBoolean() ? 1 : own.nextInt(600);
-                    left > 0 && client.isReusable() && !stopped;
-                    left--) {
+            for (int remaining = clientRandom.nextBoolean() ? 1 : clientRandom.nextInt(600);
+                    remaining > 0 && client.isReusable() && !stopped;
+                    remaining--) {
                 message = new Message(protocol, service, connected, Instant.now(), peer);
-                String path = own.nextInt(50) == 0 ? "/delay/" + own.nextInt(1_500) : "/";
-                String instance = client.send(own.nextBoolean() ? "GET" : "POST", path);
+                String path =
+                        clientRandom.nextInt(50) == 0
+                                ? "/delay/" + clientRandom.nextInt(1_500)
+                                : "/";
+                String instance = client.send(clientRandom.nextBoolean() ? "GET" : "POST", path);
                 audit.succeeded(message, instance);
                 peer = protocol.isTunnel() ? instance : null;
-                pause(own.nextInt(100) == 0 ? 2_000 : own.nextInt(100));
+                pause(clientRandom.nextInt(100) == 0 ? 2_000 : clientRandom.nextInt(100));
             }
         } catch (IOException e) {
             audit.failed(message, e);

@@ -23,27 +23,27 @@ record HaproxySocket(Path worker, Path master) {
     private static final int RUNNING = 2;
     // These flags are FMAINT, RMAINT, FDRAIN and IDRAIN. CMAINT is omitted because it stays set on
     // a server that was configured as disabled, even after the server is enabled.
-    private static final int NOT_SERVING = 0x01 | 0x20 | 0x08 | 0x10;
+    private static final int NOT_SERVING_MASK = 0x01 | 0x20 | 0x08 | 0x10;
 
     /** One line of {@code show servers state}. */
     record Server(String name, int port, int state, int admin) {
         /** Returns whether the server can receive new requests. */
         boolean isServing() {
-            return state == RUNNING && (admin & NOT_SERVING) == 0 && port > 0;
+            return state == RUNNING && (admin & NOT_SERVING_MASK) == 0 && port > 0;
         }
     }
 
-    String ask(String command) {
-        return ask(worker, command);
+    String execute(String command) {
+        return execute(worker, command);
     }
 
-    private static String ask(Path path, String command) {
+    private static String execute(Path path, String command) {
         try (var socket = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             socket.connect(UnixDomainSocketAddress.of(path));
             socket.write(ByteBuffer.wrap((command + "\n").getBytes(UTF_8)));
             socket.shutdownOutput();
             return new String(Channels.newInputStream(socket).readAllBytes(), UTF_8);
-        } catch (IOException notThere) {
+        } catch (IOException notRunning) {
             return "";
         }
     }
@@ -51,7 +51,7 @@ record HaproxySocket(Path worker, Path master) {
     List<Server> servers(String backend) {
         List<Server> servers = new ArrayList<>();
         List<String> columns = List.of();
-        for (String line : ask("show servers state " + backend).split("\n")) {
+        for (String line : execute("show servers state " + backend).split("\n")) {
             if (line.startsWith("# ")) {
                 columns = Arrays.asList(line.substring(2).split(" "));
             } else if (!columns.isEmpty() && !line.isBlank()) {
@@ -68,9 +68,11 @@ record HaproxySocket(Path worker, Path master) {
     }
 
     /** Returns the ports of the servers that can receive new requests. */
-    Set<Integer> serving(String backend) {
+    Set<Integer> servingPorts(String backend) {
         Set<Integer> ports = new TreeSet<>();
-        servers(backend).stream().filter(Server::isServing).forEach(each -> ports.add(each.port()));
+        servers(backend).stream()
+                .filter(Server::isServing)
+                .forEach(server -> ports.add(server.port()));
         return ports;
     }
 
@@ -80,7 +82,7 @@ record HaproxySocket(Path worker, Path master) {
      */
     Set<String> proxies() {
         Set<String> names = new TreeSet<>();
-        for (String line : ask("show stat").split("\n")) {
+        for (String line : execute("show stat").split("\n")) {
             String[] fields = line.split(",", -1);
             if (!line.startsWith("#") && fields.length > 2) {
                 names.add(fields[0] + "/" + fields[1]);
@@ -100,7 +102,7 @@ record HaproxySocket(Path worker, Path master) {
                         .map(Server::name)
                         .findFirst()
                         .orElse("");
-        for (String line : ask("show stat").split("\n")) {
+        for (String line : execute("show stat").split("\n")) {
             String[] fields = line.split(",", -1);
             if (fields.length > 4 && fields[0].equals(backend) && fields[1].equals(name)) {
                 return Integer.parseInt(fields[4]);
@@ -110,12 +112,12 @@ record HaproxySocket(Path worker, Path master) {
     }
 
     /** Returns the version of the configuration that the current worker has loaded. */
-    String version() {
-        return ask("get var proc.cfgver").replaceAll("(?s).*<(\\d+)>.*", "$1");
+    String configVersion() {
+        return execute("get var proc.cfgver").replaceAll("(?s).*<(\\d+)>.*", "$1");
     }
 
     long workerPid() {
-        for (String line : ask("show info").split("\n")) {
+        for (String line : execute("show info").split("\n")) {
             if (line.startsWith("Pid: ")) {
                 return Long.parseLong(line.substring(5).strip());
             }
@@ -125,6 +127,6 @@ record HaproxySocket(Path worker, Path master) {
 
     /** Requests a reload through the master socket, without waiting for the new worker. */
     void reload() {
-        ask(master, "reload");
+        execute(master, "reload");
     }
 }

@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import registry.it.ProcessStats;
-import registry.it.haproxy.Site.Instance;
+import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
  * Registers malicious instances that try to inject HAProxy configuration or runtime API commands,
@@ -18,11 +18,11 @@ import registry.it.haproxy.Site.Instance;
  * excluded and reported by the {@code status} command. An instance with an unusual ID but a valid
  * address may be served.
  */
-record HostileRegistrations(Site site, SplittableRandom random) {
+record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final String SMUGGLED =
+    private static final String CONFIG_INJECTION =
             "127.0.0.1:80 check\n    server evil 127.0.0.1:81\nlisten pwned\n    bind 127.0.0.1:%d\n#";
-    private static final String[] PIECES = {
+    private static final String[] FRAGMENTS = {
         "127.0.0.1",
         "::1",
         "\n",
@@ -69,53 +69,59 @@ record HostileRegistrations(Site site, SplittableRandom random) {
      * @param lostBackends the number of valid backends that HAProxy no longer serves
      */
     record Outcome(
-            int refused,
+            int rejected,
             int accepted,
-            List<String> intruders,
-            List<String> unnamed,
+            List<String> injections,
+            List<String> unreported,
             int lostBackends,
-            double followsMillis,
+            double firstRequestMillis,
             int failed) {}
 
     /** Registers a fixed set of hostile instances and {@code generated} random ones under load. */
     Outcome attack(int rate, int generated) {
-        int trap = registry.it.Ports.free(1)[0];
+        int injectedPort = registry.it.Ports.free(1)[0];
         Set<Integer> listening = ProcessStats.listeningPorts(site.haproxy().workerPid());
         Set<String> proxies = site.haproxy().proxies();
-        List<String> mustBeNamed = new ArrayList<>();
-        int refused = 0;
-        List<Instance> good = site.instances();
-        try (var load = new OpenLoop(site.front(), rate)) {
-            for (Map<String, Object> service : all(generated, trap)) {
-                boolean taken = put("/v1/agent/service/register", service);
-                if (!taken) {
-                    refused++;
-                } else if (!isFine(service)) {
-                    mustBeNamed.add((String) service.get("ID"));
+        List<String> invalidIds = new ArrayList<>();
+        int rejected = 0;
+        List<Instance> validInstances = site.instances();
+        try (var load = new LoadGenerator(site.frontendPort(), rate)) {
+            for (Map<String, Object> service : hostileServices(generated, injectedPort)) {
+                boolean accepted = put("/v1/agent/service/register", service);
+                if (!accepted) {
+                    rejected++;
+                } else if (!hasValidAddress(service)) {
+                    invalidIds.add((String) service.get("ID"));
                 }
             }
-            refused += twiceOnTwoNodes(good.getFirst().port());
-            Changes changes = new Changes(site);
-            double follows = changes.registerUnder(load);
+            rejected += registerDuplicateId(validInstances.getFirst().port());
+            ChangeScenarios changes = new ChangeScenarios(site);
+            double firstRequestMillis = changes.registerUnderLoad(load);
             load.stop();
-            List<String> intruders = new ArrayList<>();
+            List<String> injections = new ArrayList<>();
             ProcessStats.listeningPorts(site.haproxy().workerPid()).stream()
                     .filter(port -> !listening.contains(port))
-                    .forEach(port -> intruders.add("unexpected listener on port " + port));
+                    .forEach(port -> injections.add("unexpected listener on port " + port));
             site.haproxy().proxies().stream()
                     .filter(name -> !proxies.contains(name))
-                    .forEach(name -> intruders.add("unexpected proxy or server " + name));
-            site.configText()
+                    .forEach(name -> injections.add("unexpected proxy or server " + name));
+            site.haproxyConfig()
                     .lines()
                     .filter(line -> line.contains("pwned") || line.contains("evil"))
-                    .forEach(line -> intruders.add("unexpected configuration line " + line));
-            if (!site.isCompanionAlive()) {
-                intruders.add("registry-haproxy has exited");
+                    .forEach(line -> injections.add("unexpected configuration line " + line));
+            if (!site.isRegistryHaproxyAlive()) {
+                injections.add("registry-haproxy has exited");
             }
-            List<String> unnamed = unnamed(mustBeNamed);
-            int lost = good.size() - site.served(good);
+            List<String> unreported = unreportedIds(invalidIds);
+            int lost = validInstances.size() - site.countServed(validInstances);
             return new Outcome(
-                    refused, mustBeNamed.size(), intruders, unnamed, lost, follows, load.failed());
+                    rejected,
+                    invalidIds.size(),
+                    injections,
+                    unreported,
+                    lost,
+                    firstRequestMillis,
+                    load.failed());
         }
     }
 
@@ -124,48 +130,50 @@ record HostileRegistrations(Site site, SplittableRandom random) {
      * necessary because the report is written at the end of a reconciliation, possibly after the
      * valid instance has started serving.
      */
-    private List<String> unnamed(List<String> ids) {
+    private List<String> unreportedIds(List<String> ids) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         while (true) {
             String status = site.status().out();
-            List<String> unnamed =
+            List<String> unreported =
                     ids.stream().filter(id -> !status.contains("/" + printable(id))).toList();
-            if (unnamed.isEmpty() || System.nanoTime() > deadline) {
-                return unnamed;
+            if (unreported.isEmpty() || System.nanoTime() > deadline) {
+                return unreported;
             }
         }
     }
 
-    private List<Map<String, Object>> all(int generated, int trap) {
-        List<Map<String, Object>> all = new ArrayList<>();
-        all.add(service("smuggle", SMUGGLED.formatted(trap), 80));
-        all.add(service("socket", "127.0.0.1;shutdown frontend web", 80));
-        all.add(service("socket-lines", "127.0.0.1\ndisable frontend web", 80));
-        all.add(service("quotes", "127.0.0.1\" '#", 80));
-        all.add(service("hash", "127.0.0.1#", 80));
-        all.add(service("name", "localhost", 80));
-        all.add(service("port-zero", "127.0.0.1", 0));
-        all.add(service("port-99999", "127.0.0.1", 99_999));
-        all.add(service("port-negative", "127.0.0.1", -1));
-        all.add(service("any", "0.0.0.0", 80));
-        all.add(service("many", "224.0.0.1", 80));
+    private List<Map<String, Object>> hostileServices(int generated, int injectedPort) {
+        List<Map<String, Object>> services = new ArrayList<>();
+        services.add(service("smuggle", CONFIG_INJECTION.formatted(injectedPort), 80));
+        services.add(service("socket", "127.0.0.1;shutdown frontend web", 80));
+        services.add(service("socket-lines", "127.0.0.1\ndisable frontend web", 80));
+        services.add(service("quotes", "127.0.0.1\" '#", 80));
+        services.add(service("hash", "127.0.0.1#", 80));
+        services.add(service("name", "localhost", 80));
+        services.add(service("port-zero", "127.0.0.1", 0));
+        services.add(service("port-99999", "127.0.0.1", 99_999));
+        services.add(service("port-negative", "127.0.0.1", -1));
+        services.add(service("any", "0.0.0.0", 80));
+        services.add(service("many", "224.0.0.1", 80));
         // These instances have valid addresses, so they are treated like any other, although
         // nothing listens there.
-        all.add(service("long-" + "x".repeat(70_000), "127.0.0.77", 81));
-        all.add(service("control-\u0001\u0007\u001b[2J", "127.0.0.77", 82));
-        all.add(service("ünïcødé-\u2028-\uD83D\uDE00", "127.0.0.77", 83));
-        all.add(service("srv1", "127.0.0.77", 84));
-        all.add(service("default", "127.0.0.77", 85));
+        services.add(service("long-" + "x".repeat(70_000), "127.0.0.77", 81));
+        services.add(service("control-\u0001\u0007\u001b[2J", "127.0.0.77", 82));
+        services.add(service("ünïcødé-\u2028-\uD83D\uDE00", "127.0.0.77", 83));
+        services.add(service("srv1", "127.0.0.77", 84));
+        services.add(service("default", "127.0.0.77", 85));
         for (int number = 0; number < generated; number++) {
             var text = new StringBuilder();
-            for (int pieces = random.nextInt(2, 6); pieces > 0; pieces--) {
-                text.append(PIECES[random.nextInt(PIECES.length)].replace("%d", "" + trap));
+            for (int fragmentCount = random.nextInt(2, 6); fragmentCount > 0; fragmentCount--) {
+                text.append(
+                        FRAGMENTS[random.nextInt(FRAGMENTS.length)].replace(
+                                "%d", "" + injectedPort));
             }
             int port = random.nextInt(4) == 0 ? random.nextInt(-70_000, 140_000) : 80;
             // The question mark ensures that the address is never valid by chance.
-            all.add(service("gen-" + number + "-" + text, text + "?", port));
+            services.add(service("gen-" + number + "-" + text, text + "?", port));
         }
-        return all;
+        return services;
     }
 
     private static Map<String, Object> service(String id, String address, int port) {
@@ -179,7 +187,7 @@ record HostileRegistrations(Site site, SplittableRandom random) {
         return service;
     }
 
-    private static boolean isFine(Map<String, Object> service) {
+    private static boolean hasValidAddress(Map<String, Object> service) {
         return "127.0.0.77".equals(service.get("Address"));
     }
 
@@ -187,26 +195,27 @@ record HostileRegistrations(Site site, SplittableRandom random) {
      * Registers the same service ID on two external nodes through the catalog API, with the port of
      * a valid backend but different addresses. Returns the number of rejected registrations.
      */
-    private int twiceOnTwoNodes(int port) {
-        int refused = 0;
+    private int registerDuplicateId(int port) {
+        int rejected = 0;
         for (int node = 1; node <= 2; node++) {
             String address = "127.0.0.8" + node;
             Map<String, Object> service =
                     Map.of("ID", "twice", "Service", "web", "Address", address, "Port", port);
             Map<String, Object> entry =
                     Map.of("Node", "twice-" + node, "Address", address, "Service", service);
-            refused += put("/v1/catalog/register", entry) ? 0 : 1;
+            rejected += put("/v1/catalog/register", entry) ? 0 : 1;
         }
-        return refused;
+        return rejected;
     }
 
     private boolean put(String path, Object body) {
         try {
-            var answer = Site.tryPut(site.agent(), path, JSON.writeValueAsString(body));
-            if (!answer.isOk()) {
-                System.err.println("rejected by the registry: " + answer.text().strip());
+            var response =
+                    HaproxyEnvironment.tryPut(site.agent(), path, JSON.writeValueAsString(body));
+            if (!response.isOk()) {
+                System.err.println("rejected by the registry: " + response.text().strip());
             }
-            return answer.isOk();
+            return response.isOk();
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(e);
         }

@@ -63,12 +63,12 @@ final class PatroniIT {
             """;
     private static final Pattern CONNECTION =
             Pattern.compile("connection (srv\\d+) (\\d+) (\\d+) (\\d+) \\+?(\\d+)");
-    private static final Pattern MARK =
+    private static final Pattern STATE_CHANGE =
             Pattern.compile(
                     "(?m)^(\\d{4}-\\S+) Server postgres/(srv\\d+) is (UP, reason: Layer7 check passed|DOWN|going DOWN)");
 
     @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
-    @TempDir Path folder;
+    @TempDir Path tempDir;
     private final int[] ports = Ports.free(2);
     private final int restPort = ports[1];
 
@@ -81,23 +81,24 @@ final class PatroniIT {
     @Test
     void clientsWriteOnlyToCheckedPrimary() throws Exception {
         String recipe = recipe();
-        try (var first = new PatroniMember(folder, "127.0.0.11", ports[0], restPort, agent);
-                var second = new PatroniMember(folder, "127.0.0.12", ports[0], restPort, agent);
-                Site site =
-                        Site.start(
-                                folder,
+        try (var first = new PatroniMember(tempDir, "127.0.0.11", ports[0], restPort, agent);
+                var second = new PatroniMember(tempDir, "127.0.0.12", ports[0], restPort, agent);
+                HaproxyEnvironment site =
+                        HaproxyEnvironment.start(
+                                tempDir,
                                 agent,
                                 it ->
-                                        it.writeInput(
+                                        it.writeConfig(
                                                 LOGGING,
-                                                recipe.replace(":5432", ":" + it.front())))) {
+                                                recipe.replace(
+                                                        ":5432", ":" + it.frontendPort())))) {
             try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
                 try {
                     first.start();
                     await().atMost(3, MINUTES).ignoreExceptions().until(() -> createTable(site));
                     for (int number = 0; number < POOL_SIZE; number++) {
                         int client = number;
-                        clients.execute(() -> write(client, site.front()));
+                        clients.execute(() -> write(client, site.frontendPort()));
                     }
                     failOver(site, first, second);
                 } catch (RuntimeException | AssertionError e) {
@@ -106,9 +107,9 @@ final class PatroniIT {
                     stopped = true;
                 }
             }
-            Site.await(() -> site.haproxy().connections("postgres", ports[0]) == 0);
+            HaproxyEnvironment.await(() -> site.haproxy().connections("postgres", ports[0]) == 0);
             assertThat(replicaConnections).isEmpty();
-            verifyLog(Files.readString(folder.resolve("haproxy.log")));
+            verifyLog(Files.readString(tempDir.resolve("haproxy.log")));
         }
     }
 
@@ -119,7 +120,8 @@ final class PatroniIT {
                 .replace("port 8008", "port " + restPort);
     }
 
-    private void failOver(Site site, PatroniMember first, PatroniMember second) throws Exception {
+    private void failOver(HaproxyEnvironment site, PatroniMember first, PatroniMember second)
+            throws Exception {
         awaitWritesOn(first);
         startAsReplica(site, second);
 
@@ -133,9 +135,9 @@ final class PatroniIT {
 
         // Perform a planned switchover after a restart of registry-haproxy.
         site.reloadHaproxy();
-        site.killCompanion();
-        site.startCompanion();
-        Site.await(site::hasCompanionStarted);
+        site.killRegistryHaproxy();
+        site.startRegistryHaproxy();
+        HaproxyEnvironment.await(site::hasRegistryHaproxyStarted);
         String request =
                 "{\"leader\": \"%s\", \"candidate\": \"%s\"}"
                         .formatted(second.address(), first.address());
@@ -152,13 +154,13 @@ final class PatroniIT {
         awaitWritesOn(second);
     }
 
-    private void startAsReplica(Site site, PatroniMember member) throws IOException {
+    private void startAsReplica(HaproxyEnvironment site, PatroniMember member) throws IOException {
         member.start();
         awaitReplica(site, member);
     }
 
     /** Waits until the member is a replica and HAProxy's health check has marked it as down. */
-    private void awaitReplica(Site site, PatroniMember member) {
+    private void awaitReplica(HaproxyEnvironment site, PatroniMember member) {
         await().atMost(3, MINUTES)
                 .ignoreExceptions()
                 .until(() ->
@@ -184,8 +186,8 @@ final class PatroniIT {
                                 .containsOnly(primary.address()));
     }
 
-    private static boolean createTable(Site site) throws IOException {
-        try (var connection = new PostgresConnection(site.front())) {
+    private static boolean createTable(HaproxyEnvironment site) throws IOException {
+        try (var connection = new PostgresConnection(site.frontendPort())) {
             connection.query("create table if not exists writes (client int)");
             return true;
         }
@@ -215,29 +217,33 @@ final class PatroniIT {
 
     private static void verifyLog(String log) {
         Map<String, TreeMap<Long, Boolean>> isUp = new HashMap<>();
-        for (MatchResult mark : MARK.matcher(log).results().toList()) {
-            long time = OffsetDateTime.parse(mark.group(1)).toInstant().toEpochMilli();
-            isUp.computeIfAbsent(mark.group(2), _ -> new TreeMap<>())
-                    .put(time, mark.group(3).startsWith("UP"));
+        for (MatchResult stateChange : STATE_CHANGE.matcher(log).results().toList()) {
+            long time = OffsetDateTime.parse(stateChange.group(1)).toInstant().toEpochMilli();
+            isUp.computeIfAbsent(stateChange.group(2), _ -> new TreeMap<>())
+                    .put(time, stateChange.group(3).startsWith("UP"));
         }
         List<Long> closeDelays = new ArrayList<>();
         List<MatchResult> connections = CONNECTION.matcher(log).results().toList();
         for (MatchResult connection : connections) {
-            TreeMap<Long, Boolean> marks = isUp.getOrDefault(connection.group(1), new TreeMap<>());
+            TreeMap<Long, Boolean> stateChanges =
+                    isUp.getOrDefault(connection.group(1), new TreeMap<>());
             long accepted = Long.parseLong(connection.group(2));
             long opened =
                     accepted
                             + Long.parseLong(connection.group(3))
                             + Long.parseLong(connection.group(4));
             long closed = accepted + Long.parseLong(connection.group(5));
-            Long from = marks.floorKey(opened - CLOCK_MARGIN_MILLIS);
-            assertThat(marks.subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS).values())
+            Long from = stateChanges.floorKey(opened - CLOCK_MARGIN_MILLIS);
+            assertThat(
+                            stateChanges
+                                    .subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS)
+                                    .values())
                     .as(
                             "state of the member at the start of \"%s\", state changes %s",
-                            connection.group(), marks)
+                            connection.group(), stateChanges)
                     .contains(true);
-            marks.subMap(opened, true, closed, true).entrySet().stream()
-                    .filter(mark -> !mark.getValue())
+            stateChanges.subMap(opened, true, closed, true).entrySet().stream()
+                    .filter(stateChange -> !stateChange.getValue())
                     .findFirst()
                     .ifPresent(down -> closeDelays.add(closed - down.getKey()));
         }

@@ -15,17 +15,17 @@ import registry.it.Launcher;
 final class PatroniMember implements AutoCloseable {
     private static final Path POSTGRES_VERSIONS = Path.of("/usr/lib/postgresql");
 
-    private final Path folder;
+    private final Path directory;
     private final String address;
     private Process patroni;
 
     /** Writes the configuration. All members use the same ports on different loopback addresses. */
     PatroniMember(Path parent, String address, int port, int restPort, AgentProcess agent)
             throws IOException {
-        this.folder = Files.createDirectory(parent.resolve(address));
+        this.directory = Files.createDirectory(parent.resolve(address));
         this.address = address;
         Files.writeString(
-                folder.resolve("patroni.yaml"),
+                directory.resolve("patroni.yaml"),
                 """
                 scope: postgres
                 name: "%1$s"
@@ -45,7 +45,7 @@ final class PatroniMember implements AutoCloseable {
                   pg_hba: [host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
                   parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: 16MB, wal_keep_size: 256MB}
                 """
-                        .formatted(address, port, restPort, agent.http(), folder, binaries()));
+                        .formatted(address, port, restPort, agent.http(), directory, binaries()));
     }
 
     private static Path binaries() throws IOException {
@@ -65,26 +65,28 @@ final class PatroniMember implements AutoCloseable {
             // "nobody".
             command.addAll(List.of("unshare", "--user", "--map-user=65534", "--map-group=65534"));
         }
-        command.addAll(List.of("patroni", folder.resolve("patroni.yaml").toString()));
+        command.addAll(List.of("patroni", directory.resolve("patroni.yaml").toString()));
         var builder =
-                new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
+                new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true);
         Launcher.removeConsulVariables(builder);
-        patroni = builder.redirectOutput(Redirect.appendTo(folder.resolve("log").toFile())).start();
+        patroni =
+                builder.redirectOutput(Redirect.appendTo(directory.resolve("log").toFile()))
+                        .start();
     }
 
     /** Kills only Patroni. PostgreSQL keeps running in its current role. */
     void killPatroni() {
-        Site.kill(patroni);
+        HaproxyEnvironment.kill(patroni);
     }
 
     /** Kills Patroni and PostgreSQL, as a crash of the host does. */
     void kill() throws IOException {
         killPatroni();
-        Path pidFile = folder.resolve("data/postmaster.pid");
+        Path pidFile = directory.resolve("data/postmaster.pid");
         if (Files.exists(pidFile)) {
             ProcessHandle.of(Long.parseLong(Files.readAllLines(pidFile).getFirst()))
                     .filter(process ->
-                            process.info().commandLine().orElse("").contains(folder.toString()))
+                            process.info().commandLine().orElse("").contains(directory.toString()))
                     .ifPresent(postmaster -> {
                         List<ProcessHandle> children = postmaster.descendants().toList();
                         postmaster.destroyForcibly();
@@ -94,7 +96,7 @@ final class PatroniMember implements AutoCloseable {
     }
 
     String logTail() throws IOException {
-        String log = patroni == null ? "" : Files.readString(folder.resolve("log"));
+        String log = patroni == null ? "" : Files.readString(directory.resolve("log"));
         return "--- patroni " + address + ":\n" + log.substring(Math.max(0, log.length() - 3_000));
     }
 

@@ -15,13 +15,14 @@ import java.util.List;
  * Measures the latency that HAProxy adds. One client sends sequential requests, alternating between
  * batches that go directly to the backend and batches that go through HAProxy.
  */
-record ProxyLatencyBenchmark(Site site) {
-    private static final byte[] KEEP = "GET / HTTP/1.1\r\nHost: web\r\n\r\n".getBytes(US_ASCII);
+record ProxyLatencyBenchmark(HaproxyEnvironment site) {
+    private static final byte[] KEEP_ALIVE_REQUEST =
+            "GET / HTTP/1.1\r\nHost: web\r\n\r\n".getBytes(US_ASCII);
 
     /** The median latencies in milliseconds. */
-    record Pair(double direct, double through) {
+    record Latencies(double direct, double proxied) {
         double added() {
-            return through - direct;
+            return proxied - direct;
         }
     }
 
@@ -32,52 +33,53 @@ record ProxyLatencyBenchmark(Site site) {
      * @param rounds the number of rounds, each with one direct and one proxied batch
      * @param batchSize the number of requests in a batch
      */
-    Pair measure(boolean close, int turns, int each) {
-        int direct = site.instances().getFirst().port();
-        median(direct, close, each);
-        median(site.front(), close, each);
-        List<Double> directs = new ArrayList<>();
-        List<Double> throughs = new ArrayList<>();
-        for (int turn = 0; turn < turns; turn++) {
-            directs.add(median(direct, close, each));
-            throughs.add(median(site.front(), close, each));
+    Latencies measure(boolean newConnections, int rounds, int batchSize) {
+        int backendPort = site.instances().getFirst().port();
+        medianLatencyMillis(backendPort, newConnections, batchSize);
+        medianLatencyMillis(site.frontendPort(), newConnections, batchSize);
+        List<Double> directMedians = new ArrayList<>();
+        List<Double> proxiedMedians = new ArrayList<>();
+        for (int round = 0; round < rounds; round++) {
+            directMedians.add(medianLatencyMillis(backendPort, newConnections, batchSize));
+            proxiedMedians.add(medianLatencyMillis(site.frontendPort(), newConnections, batchSize));
         }
-        return new Pair(Figures.median(directs), Figures.median(throughs));
+        return new Latencies(
+                Measurements.median(directMedians), Measurements.median(proxiedMedians));
     }
 
-    private static double median(int port, boolean close, int each) {
+    private static double medianLatencyMillis(int port, boolean newConnections, int batchSize) {
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
         List<Double> millis = new ArrayList<>();
-        if (close) {
-            for (int i = 0; i < each; i++) {
-                OpenLoop.Sample sample = OpenLoop.send(address, System.nanoTime());
-                if (!sample.isGood()) {
+        if (newConnections) {
+            for (int i = 0; i < batchSize; i++) {
+                LoadGenerator.Sample sample = LoadGenerator.send(address, System.nanoTime());
+                if (!sample.isSuccess()) {
                     throw new IllegalStateException("request failed: " + sample.failure());
                 }
-                millis.add(sample.nanos() / 1e6);
+                millis.add(sample.latencyNanos() / 1e6);
             }
-            return Figures.median(millis);
+            return Measurements.median(millis);
         }
         try (var socket = new Socket()) {
             socket.connect(address);
             socket.setTcpNoDelay(true);
             socket.setSoTimeout(5_000);
             var in = new DataInputStream(new java.io.BufferedInputStream(socket.getInputStream()));
-            for (int i = 0; i < each; i++) {
-                long begun = System.nanoTime();
-                socket.getOutputStream().write(KEEP);
-                readAnswer(in);
-                millis.add(Figures.millisSince(begun));
+            for (int i = 0; i < batchSize; i++) {
+                long startNanos = System.nanoTime();
+                socket.getOutputStream().write(KEEP_ALIVE_REQUEST);
+                readResponse(in);
+                millis.add(Measurements.millisSince(startNanos));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return Figures.median(millis);
+        return Measurements.median(millis);
     }
 
-    private static void readAnswer(DataInputStream in) throws IOException {
+    private static void readResponse(DataInputStream in) throws IOException {
         int length = 0;
-        for (String line = line(in); !line.isEmpty(); line = line(in)) {
+        for (String line = readLine(in); !line.isEmpty(); line = readLine(in)) {
             if (line.regionMatches(true, 0, "content-length:", 0, 15)) {
                 length = Integer.parseInt(line.substring(15).strip());
             }
@@ -85,7 +87,7 @@ record ProxyLatencyBenchmark(Site site) {
         in.readFully(new byte[length]);
     }
 
-    private static String line(DataInputStream in) throws IOException {
+    private static String readLine(DataInputStream in) throws IOException {
         var line = new StringBuilder();
         for (int c = in.readUnsignedByte(); c != '\n'; c = in.readUnsignedByte()) {
             if (c != '\r') {

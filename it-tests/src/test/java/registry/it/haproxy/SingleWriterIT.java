@@ -30,56 +30,59 @@ final class SingleWriterIT {
     SingleWriterIT() throws IOException {}
 
     @Test
-    void allProxiesUseOneWriterThroughFailovers(
-            @TempDir Path firstFolder, @TempDir Path secondFolder) throws Exception {
-        try (Site first = start(firstFolder)) {
+    void allProxiesUseOneWriterThroughFailovers(@TempDir Path firstDir, @TempDir Path secondDir)
+            throws Exception {
+        try (HaproxyEnvironment first = start(firstDir)) {
             // The writer is selected by order of registration, not by name.
             List.of(c, b, a).forEach(backend -> register(first, backend));
-            awaitHandover(first, List.of(), c);
+            awaitWriterChange(first, List.of(), c);
 
             List<EchoClient> pool = connectInOldAndCurrentWorker(first, c);
             first.put(agent, "/v1/agent/check/fail/service:c", "");
-            awaitHandover(first, pool, b);
+            awaitWriterChange(first, pool, b);
 
             // Neither a recovered instance nor new check output changes the writer.
             first.put(agent, "/v1/agent/check/pass/service:c", "");
             first.put(agent, "/v1/agent/check/pass/service:b?note=changed", "");
-            try (Site second = start(secondFolder)) {
-                awaitHandover(second, List.of(), b);
+            try (HaproxyEnvironment second = start(secondDir)) {
+                awaitWriterChange(second, List.of(), b);
 
                 // The first registry-haproxy is down during the entire maintenance, so it sees
                 // neither its start nor its end.
                 pool = connectInOldAndCurrentWorker(first, b);
-                first.killCompanion();
+                first.killRegistryHaproxy();
                 first.put(agent, "/v1/agent/service/maintenance/b?enable=true", "");
                 first.put(agent, "/v1/agent/service/maintenance/b?enable=false", "");
-                first.startCompanion();
-                awaitHandover(first, pool, a);
-                awaitHandover(second, List.of(), a);
+                first.startRegistryHaproxy();
+                awaitWriterChange(first, pool, a);
+                awaitWriterChange(second, List.of(), a);
 
                 // The registry still reports the writer as passing.
                 a.close();
-                Site.await(() -> first.report().replace(" ", "").contains("\"down\":1"));
+                HaproxyEnvironment.await(
+                        () -> first.report().replace(" ", "").contains("\"down\":1"));
                 assertThatIOException().isThrownBy(() -> ping(first));
 
                 first.put(agent, "/v1/agent/service/deregister/a", "");
-                awaitHandover(first, List.of(), c);
-                awaitHandover(second, List.of(), c);
+                awaitWriterChange(first, List.of(), c);
+                awaitWriterChange(second, List.of(), c);
             }
         }
     }
 
-    private Site start(Path folder) {
-        return Site.start(
-                folder,
+    private HaproxyEnvironment start(Path directory) {
+        return HaproxyEnvironment.start(
+                directory,
                 agent,
                 site ->
-                        site.input(
-                                Site.serviceEntry(
-                                        "db", site.front(), "mode: tcp\nsingle_writer: true")));
+                        site.writeServices(
+                                HaproxyEnvironment.serviceEntry(
+                                        "db",
+                                        site.frontendPort(),
+                                        "mode: tcp\nsingle_writer: true")));
     }
 
-    private void register(Site site, EchoBackend backend) {
+    private void register(HaproxyEnvironment site, EchoBackend backend) {
         site.put(
                 agent,
                 "/v1/agent/service/register",
@@ -89,21 +92,22 @@ final class SingleWriterIT {
                         .formatted(backend.name(), backend.port()));
     }
 
-    private static String ping(Site site) throws IOException {
-        try (var client = new EchoClient(Protocol.TCP, site.front(), "")) {
+    private static String ping(HaproxyEnvironment site) throws IOException {
+        try (var client = new EchoClient(Protocol.TCP, site.frontendPort(), "")) {
             return client.ping();
         }
     }
 
-    private static List<EchoClient> connectInOldAndCurrentWorker(Site site, EchoBackend writer)
-            throws IOException {
+    private static List<EchoClient> connectInOldAndCurrentWorker(
+            HaproxyEnvironment site, EchoBackend writer) throws IOException {
         List<EchoClient> pool = new ArrayList<>();
         for (int count = 0; count < 20; count++) {
             if (count == 10) {
-                Site.await(() -> site.configText().contains(":" + writer.port() + " "));
+                HaproxyEnvironment.await(
+                        () -> site.haproxyConfig().contains(":" + writer.port() + " "));
                 site.reloadHaproxy();
             }
-            pool.add(new EchoClient(Protocol.TCP, site.front(), ""));
+            pool.add(new EchoClient(Protocol.TCP, site.frontendPort(), ""));
             assertThat(pool.getLast().ping()).isEqualTo(writer.name());
         }
         return pool;
@@ -113,8 +117,8 @@ final class SingleWriterIT {
      * Waits for the first connection to the new writer, then asserts that all pooled connections to
      * the old writer are already closed.
      */
-    private static void awaitHandover(Site site, List<EchoClient> pool, EchoBackend writer)
-            throws IOException {
+    private static void awaitWriterChange(
+            HaproxyEnvironment site, List<EchoClient> pool, EchoBackend writer) throws IOException {
         await().atMost(90, SECONDS)
                 .pollInterval(Duration.ofMillis(2))
                 .ignoreExceptions()

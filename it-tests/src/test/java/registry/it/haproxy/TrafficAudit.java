@@ -68,7 +68,7 @@ final class TrafficAudit {
     }
 
     /** Returns whether late traffic to an instance that has left would have been noticed by now. */
-    boolean hasObserved(String instance) {
+    boolean isObservationComplete(String instance) {
         return removalDeadlines.get(instance).plus(drain).plusSeconds(5).isBefore(Instant.now());
     }
 
@@ -100,7 +100,7 @@ final class TrafficAudit {
     void succeeded(Message message, String instance) {
         count(message.protocol() + " ok");
         Instant sent = message.peer() == null ? message.sent() : message.sent().minus(drain);
-        if (!isOf(message.service(), instance)) {
+        if (!isInstanceOf(message.service(), instance)) {
             violation(message, "response from " + instance);
         } else if (!restarting
                 && sent.isAfter(removalDeadlines.getOrDefault(instance, Instant.MAX))) {
@@ -132,7 +132,7 @@ final class TrafficAudit {
         }
         return kills.entrySet().stream()
                 .anyMatch(kill ->
-                        isOf(message.service(), kill.getKey())
+                        isInstanceOf(message.service(), kill.getKey())
                                 && !kill.getValue().isBefore(message.sent()));
     }
 
@@ -149,7 +149,7 @@ final class TrafficAudit {
                                         && rename.to().isAfter(message.connected()));
     }
 
-    private static boolean isOf(String service, String instance) {
+    private static boolean isInstanceOf(String service, String instance) {
         return instance.startsWith(service + "-");
     }
 
@@ -157,8 +157,8 @@ final class TrafficAudit {
         counts.merge(outcome, 1L, Long::sum);
     }
 
-    private void violation(Message message, String what) {
-        violations.add(Instant.now() + " " + what + ": " + message);
+    private void violation(Message message, String problem) {
+        violations.add(Instant.now() + " " + problem + ": " + message);
     }
 
     /** Returns the number of messages for each protocol and outcome. */

@@ -45,14 +45,15 @@ final class UiTrafficIT {
         HttpServer canary = backend(canaryStatus);
         try (AgentProcess agent =
                         AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
-                Site site =
-                        Site.start(
+                HaproxyEnvironment site =
+                        HaproxyEnvironment.start(
                                 directory,
                                 agent,
                                 created -> {
                                     register(created, "stable", stable);
                                     register(created, "canary", canary);
-                                    created.writeInput("", CONFIG.formatted(created.front()));
+                                    created.writeConfig(
+                                            "", CONFIG.formatted(created.frontendPort()));
                                 });
                 var browser = new Browser(profile)) {
             browser.open("http://" + agent.http() + "/ui/#/services/web");
@@ -61,7 +62,7 @@ final class UiTrafficIT {
             browser.awaitTexts(".share", "80% of the traffic", "20% of the traffic");
             browser.awaitText(".backend.passing", "2 of 2 instances up");
 
-            try (var _ = new OpenLoop(site.front(), 100)) {
+            try (var _ = new LoadGenerator(site.frontendPort(), 100)) {
                 assertReportIsNotRewritten(agent);
                 canaryStatus.set(500);
                 setCheck(site, "stable", "fail");
@@ -110,7 +111,7 @@ final class UiTrafficIT {
     }
 
     /** Registers an instance of {@code web} whose ID is also its tag. */
-    private static void register(Site site, String id, HttpServer backend) {
+    private static void register(HaproxyEnvironment site, String id, HttpServer backend) {
         site.put(
                 site.agent(),
                 "/v1/agent/service/register",
@@ -121,7 +122,7 @@ final class UiTrafficIT {
                         .formatted(id, backend.getAddress().getPort()));
     }
 
-    private static void setCheck(Site site, String id, String result) {
+    private static void setCheck(HaproxyEnvironment site, String id, String result) {
         site.put(site.agent(), "/v1/agent/check/" + result + "/service:" + id, "");
     }
 }

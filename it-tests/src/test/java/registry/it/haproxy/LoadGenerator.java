@@ -29,15 +29,15 @@ import org.awaitility.Awaitility;
  * connections. Requests are never retried. Latency is measured from the scheduled start of a
  * request to avoid coordinated omission.
  */
-final class OpenLoop implements AutoCloseable {
-    private static final int PATIENCE_MILLIS = 20_000;
+final class LoadGenerator implements AutoCloseable {
+    private static final int TIMEOUT_MILLIS = 20_000;
     private static final String REQUEST = "GET / HTTP/1.1\r\nHost: web\r\n";
 
     private final InetSocketAddress target;
     private final int perSecond;
     private final Thread pacer;
     private final AtomicInteger sent = new AtomicInteger();
-    private final AtomicInteger done = new AtomicInteger();
+    private final AtomicInteger completed = new AtomicInteger();
     private final Queue<Sample> samples = new ConcurrentLinkedQueue<>();
     private final Queue<Socket> idle = new ConcurrentLinkedQueue<>();
     private volatile boolean running = true;
@@ -49,37 +49,37 @@ final class OpenLoop implements AutoCloseable {
      * @param failure the kind of failure, such as {@code status-503} or {@code read-timeout}, or an
      *     empty string if the response had status 200
      */
-    record Sample(long intended, long nanos, String text, String failure) {
-        boolean isGood() {
+    record Sample(long scheduledNanos, long latencyNanos, String text, String failure) {
+        boolean isSuccess() {
             return failure.isEmpty();
         }
 
         long end() {
-            return intended + nanos;
+            return scheduledNanos + latencyNanos;
         }
     }
 
     /** Creates the generator and starts sending immediately. */
-    OpenLoop(int port, int perSecond) {
+    LoadGenerator(int port, int perSecond) {
         this.target = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
         this.perSecond = perSecond;
         this.pacer = Thread.ofPlatform().daemon().name("open-loop").start(this::pace);
     }
 
     private void pace() {
-        long begin = System.nanoTime();
+        long startNanos = System.nanoTime();
         for (long number = 0; running; number++) {
-            long intended = begin + number * 1_000_000_000L / perSecond;
-            long left = intended - System.nanoTime();
-            while (left > 0) {
-                LockSupport.parkNanos(left);
-                left = intended - System.nanoTime();
+            long scheduledNanos = startNanos + number * 1_000_000_000L / perSecond;
+            long remainingNanos = scheduledNanos - System.nanoTime();
+            while (remainingNanos > 0) {
+                LockSupport.parkNanos(remainingNanos);
+                remainingNanos = scheduledNanos - System.nanoTime();
             }
             sent.incrementAndGet();
             Queue<Socket> connections = number % 2 == 0 ? idle : null;
             Thread.startVirtualThread(() -> {
-                samples.add(send(target, intended, connections));
-                done.incrementAndGet();
+                samples.add(send(target, scheduledNanos, connections));
+                completed.incrementAndGet();
             });
         }
     }
@@ -87,8 +87,8 @@ final class OpenLoop implements AutoCloseable {
     /**
      * Sends one request on a new connection, and measures its latency from {@code scheduledNanos}.
      */
-    static Sample send(InetSocketAddress target, long intended) {
-        return send(target, intended, null);
+    static Sample send(InetSocketAddress target, long scheduledNanos) {
+        return send(target, scheduledNanos, null);
     }
 
     /**
@@ -97,69 +97,72 @@ final class OpenLoop implements AutoCloseable {
      * @param idle the pool of keep-alive connections to take from and return to, or null to use a
      *     new connection and close it
      */
-    private static Sample send(InetSocketAddress target, long intended, Queue<Socket> idle) {
+    private static Sample send(InetSocketAddress target, long scheduledNanos, Queue<Socket> idle) {
         String stage = "connect";
         Socket socket = idle == null ? null : idle.poll();
-        boolean again = socket != null;
+        boolean reused = socket != null;
         try {
-            if (!again) {
+            if (!reused) {
                 socket = new Socket();
-                socket.connect(target, PATIENCE_MILLIS);
-                socket.setSoTimeout(PATIENCE_MILLIS);
+                socket.connect(target, TIMEOUT_MILLIS);
+                socket.setSoTimeout(TIMEOUT_MILLIS);
             }
-            stage = again ? "kept-write" : "write";
+            stage = reused ? "kept-write" : "write";
             String end = idle == null ? "Connection: close\r\n\r\n" : "\r\n";
             socket.getOutputStream().write((REQUEST + end).getBytes(US_ASCII));
-            stage = again ? "kept-read" : "read";
-            String answer = read(socket.getInputStream());
-            if (idle == null || !isWhole(answer) || answer.contains("\r\nconnection: close")) {
+            stage = reused ? "kept-read" : "read";
+            String response = read(socket.getInputStream());
+            if (idle == null
+                    || !isComplete(response)
+                    || response.contains("\r\nconnection: close")) {
                 socket.close();
             } else {
                 idle.add(socket);
             }
-            return judge(answer, intended);
+            return toSample(response, scheduledNanos);
         } catch (SocketTimeoutException e) {
-            return failed(intended, stage + "-timeout");
+            return failed(scheduledNanos, stage + "-timeout");
         } catch (ConnectException e) {
-            return failed(intended, "refused");
+            return failed(scheduledNanos, "refused");
         } catch (IOException e) {
-            return failed(intended, stage + "-reset");
+            return failed(scheduledNanos, stage + "-reset");
         }
     }
 
     private static String read(InputStream in) throws IOException {
-        String answer = "";
+        String response = "";
         var chunk = new byte[4096];
         int count = 0;
-        while (count >= 0 && !isWhole(answer)) {
+        while (count >= 0 && !isComplete(response)) {
             count = in.read(chunk);
-            answer += new String(chunk, 0, Math.max(0, count), ISO_8859_1);
+            response += new String(chunk, 0, Math.max(0, count), ISO_8859_1);
         }
-        return answer;
+        return response;
     }
 
-    private static boolean isWhole(String answer) {
-        int head = answer.indexOf("\r\n\r\n");
-        String length = "\r\ncontent-length: " + (answer.length() - head - 4) + "\r\n";
-        return head >= 0 && answer.substring(0, head + 2).toLowerCase(Locale.ROOT).contains(length);
+    private static boolean isComplete(String response) {
+        int headerEnd = response.indexOf("\r\n\r\n");
+        String length = "\r\ncontent-length: " + (response.length() - headerEnd - 4) + "\r\n";
+        return headerEnd >= 0
+                && response.substring(0, headerEnd + 2).toLowerCase(Locale.ROOT).contains(length);
     }
 
-    private static Sample judge(String answer, long intended) {
-        if (!answer.startsWith("HTTP/1.1 ") || !answer.contains("\r\n\r\n")) {
-            return failed(intended, answer.isEmpty() ? "empty" : "cut");
+    private static Sample toSample(String response, long scheduledNanos) {
+        if (!response.startsWith("HTTP/1.1 ") || !response.contains("\r\n\r\n")) {
+            return failed(scheduledNanos, response.isEmpty() ? "empty" : "cut");
         }
-        String status = answer.substring(9, 12);
+        String status = response.substring(9, 12);
         if (!status.equals("200")) {
-            return failed(intended, "status-" + status);
+            return failed(scheduledNanos, "status-" + status);
         }
-        String text = answer.substring(answer.indexOf("\r\n\r\n") + 4);
-        return isWhole(answer)
-                ? new Sample(intended, System.nanoTime() - intended, text, "")
-                : failed(intended, "cut");
+        String text = response.substring(response.indexOf("\r\n\r\n") + 4);
+        return isComplete(response)
+                ? new Sample(scheduledNanos, System.nanoTime() - scheduledNanos, text, "")
+                : failed(scheduledNanos, "cut");
     }
 
-    private static Sample failed(long intended, String kind) {
-        return new Sample(intended, System.nanoTime() - intended, "", kind);
+    private static Sample failed(long scheduledNanos, String kind) {
+        return new Sample(scheduledNanos, System.nanoTime() - scheduledNanos, "", kind);
     }
 
     int sent() {
@@ -180,21 +183,21 @@ final class OpenLoop implements AutoCloseable {
      * Returns the earliest time after {@code from} at which a successful response with the body
      * {@code text} arrived.
      */
-    OptionalLong firstFrom(String text, long from) {
+    OptionalLong firstResponseWith(String text, long from) {
         return samples.stream()
-                .filter(sample -> sample.isGood() && sample.text().equals(text))
+                .filter(sample -> sample.isSuccess() && sample.text().equals(text))
                 .mapToLong(Sample::end)
                 .filter(end -> end - from > 0)
                 .min();
     }
 
     /** Stops sending and waits for the requests in flight. */
-    OpenLoop stop() {
+    LoadGenerator stop() {
         running = false;
         Awaitility.await()
-                .atMost(Duration.ofMillis(4L * PATIENCE_MILLIS))
+                .atMost(Duration.ofMillis(4L * TIMEOUT_MILLIS))
                 .pollInterval(Duration.ofMillis(10))
-                .until(() -> !pacer.isAlive() && done.get() == sent.get());
+                .until(() -> !pacer.isAlive() && completed.get() == sent.get());
         close();
         return this;
     }
@@ -206,14 +209,14 @@ final class OpenLoop implements AutoCloseable {
     /** Returns the number of failed requests by kind of failure. */
     Map<String, Long> failures() {
         return samples.stream()
-                .filter(sample -> !sample.isGood())
+                .filter(sample -> !sample.isSuccess())
                 .collect(
                         Collectors.groupingBy(
                                 Sample::failure, TreeMap::new, Collectors.counting()));
     }
 
     int failed() {
-        return (int) samples.stream().filter(sample -> !sample.isGood()).count();
+        return (int) samples.stream().filter(sample -> !sample.isSuccess()).count();
     }
 
     /**
@@ -221,14 +224,14 @@ final class OpenLoop implements AutoCloseable {
      *
      * @param quantile the quantile to return, from 0 to 1
      */
-    double millis(double share) {
+    double latencyMillis(double quantile) {
         double[] sorted =
                 samples.stream()
-                        .filter(Sample::isGood)
-                        .mapToDouble(sample -> sample.nanos() / 1e6)
+                        .filter(Sample::isSuccess)
+                        .mapToDouble(sample -> sample.latencyNanos() / 1e6)
                         .sorted()
                         .toArray();
-        return Figures.share(sorted, share);
+        return Measurements.quantile(sorted, quantile);
     }
 
     @Override

@@ -21,13 +21,18 @@ import registry.it.Ports;
  * Scenarios with many services whose instances are continuously deregistered and registered again.
  * The instances exist only in the catalog; nothing listens on their ports.
  */
-record Scale(Site site, int services, int size, List<Integer> ports) {
+record ScaleScenarios(
+        HaproxyEnvironment site, int services, int instancesPerService, List<Integer> ports) {
     // The first changes only deregister, so about this many instances are absent at any time.
-    private static final int AWAY = 60;
-    private static final Duration LONGEST_LAG = Duration.ofSeconds(30);
+    private static final int ABSENT_INSTANCES = 60;
+    private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(30);
 
-    Scale(Site site, int services, int size) {
-        this(site, services, size, IntStream.of(Ports.free(services)).boxed().toList());
+    ScaleScenarios(HaproxyEnvironment site, int services, int instancesPerService) {
+        this(
+                site,
+                services,
+                instancesPerService,
+                IntStream.of(Ports.free(services)).boxed().toList());
     }
 
     /**
@@ -50,30 +55,30 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
                     .formatted(
                             lagMillis.size(),
                             lost,
-                            Figures.share(lagMillis, 0.5),
-                            Figures.share(lagMillis, 0.99),
-                            Figures.max(lagMillis),
+                            Measurements.quantile(lagMillis, 0.5),
+                            Measurements.quantile(lagMillis, 0.99),
+                            Measurements.max(lagMillis),
                             reloads,
                             cpuPercent,
                             residentMegabytes);
         }
     }
 
-    Outcome follow(int perSecond, Duration time) {
-        fillAndAwait();
+    Outcome measureChurn(int perSecond, Duration time) {
+        populateAndAwait();
         return measure(perSecond, time);
     }
 
     /** Runs {@link #measureChurn} while continuous configuration edits reload HAProxy. */
-    Outcome followDuringReloads(int perSecond, Duration time) {
-        fillAndAwait();
+    Outcome measureChurnDuringReloads(int perSecond, Duration time) {
+        populateAndAwait();
         var done = new AtomicBoolean();
         CompletableFuture<Void> edits =
                 CompletableFuture.runAsync(
                         () -> {
                             for (int edit = 0; !done.get(); edit++) {
-                                site.change(
-                                        input(
+                                site.applyServices(
+                                        serviceEntries(
                                                 "backend: [http-response set-header X-Edit "
                                                         + edit
                                                         + "]"));
@@ -93,43 +98,43 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
      * core.
      */
     double idleCpuPercent(Duration warmUp, Duration time) {
-        fillAndAwait();
+        populateAndAwait();
         pause(warmUp);
-        Duration before = site.companionFigures().cpu();
-        long begun = System.nanoTime();
+        Duration before = site.registryHaproxyStats().cpu();
+        long startNanos = System.nanoTime();
         pause(time);
         return 100
-                * site.companionFigures().cpu().minus(before).toMillis()
-                / Figures.millisSince(begun);
+                * site.registryHaproxyStats().cpu().minus(before).toMillis()
+                / Measurements.millisSince(startNanos);
     }
 
     private static void pause(Duration time) {
         Awaitility.await().pollDelay(time).atMost(time.plusMinutes(1)).until(() -> true);
     }
 
-    private void fillAndAwait() {
-        fill();
+    private void populateAndAwait() {
+        populate();
         awaitAll();
-        Site.await(site::isInSync);
+        HaproxyEnvironment.await(site::isInSync);
     }
 
     private Outcome measure(int perSecond, Duration time) {
-        int reloads = site.reloads();
-        Duration cpu = site.companionFigures().cpu();
-        long begun = System.nanoTime();
+        int reloads = site.reloadCount();
+        Duration cpu = site.registryHaproxyStats().cpu();
+        long startNanos = System.nanoTime();
         Queue<Double> lags = new ConcurrentLinkedQueue<>();
-        BlockingQueue<Integer> gone = new LinkedBlockingQueue<>();
+        BlockingQueue<Integer> removed = new LinkedBlockingQueue<>();
         int changes = (int) (perSecond * time.toSeconds());
         var done = new CountDownLatch(changes);
         var next = new AtomicInteger();
-        try (var clock = Executors.newSingleThreadScheduledExecutor()) {
-            clock.scheduleAtFixedRate(
+        try (var scheduler = Executors.newSingleThreadScheduledExecutor()) {
+            scheduler.scheduleAtFixedRate(
                     () -> {
                         int number = next.getAndIncrement();
                         if (number < changes) {
                             Thread.startVirtualThread(() -> {
                                 try {
-                                    lags.add(change(number, gone));
+                                    lags.add(change(number, removed));
                                 } catch (InterruptedException e) {
                                     Thread.currentThread().interrupt();
                                 } finally {
@@ -149,44 +154,45 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted", e);
         }
-        double seconds = Figures.millisSince(begun) / 1e3;
-        var figures = site.companionFigures();
+        double seconds = Measurements.millisSince(startNanos) / 1e3;
+        var stats = site.registryHaproxyStats();
         return new Outcome(
                 List.copyOf(lags),
                 changes - lags.size(),
-                site.reloads() - reloads,
-                figures.cpu().minus(cpu).toMillis() / 10.0 / seconds,
-                figures.residentBytes() / 1e6);
+                site.reloadCount() - reloads,
+                stats.cpu().minus(cpu).toMillis() / 10.0 / seconds,
+                stats.residentBytes() / 1e6);
     }
 
     /**
      * Registers all instances and adds their services to the configuration of {@code
      * registry-haproxy}.
      */
-    void fill() {
-        for (int instance = 0; instance < services * size; instance++) {
-            put(instance);
+    void populate() {
+        for (int instance = 0; instance < services * instancesPerService; instance++) {
+            register(instance);
         }
-        site.change(input(""));
+        site.applyServices(serviceEntries(""));
     }
 
-    private String input(String webSettings) {
-        var input = new StringBuilder(site.webService(webSettings));
+    private String serviceEntries(String webSettings) {
+        var entries = new StringBuilder(site.webService(webSettings));
         for (int service = 0; service < services; service++) {
-            input.append(
-                    Site.serviceEntry(
+            entries.append(
+                    HaproxyEnvironment.serviceEntry(
                             name(service),
                             ports.get(service),
-                            "check: {type: none}\nslots: " + 2 * size));
+                            "check: {type: none}\nslots: " + 2 * instancesPerService));
         }
-        return input.toString();
+        return entries.toString();
     }
 
     private void awaitAll() {
         for (int service = 0; service < services; service++) {
             String name = name(service);
             try {
-                Site.await(() -> site.haproxy().serving(name).size() == size);
+                HaproxyEnvironment.await(
+                        () -> site.haproxy().servingPorts(name).size() == instancesPerService);
             } catch (ConditionTimeoutException e) {
                 throw new AssertionError(
                         name + ": " + site.haproxy().servers(name) + "\n" + site.logs(), e);
@@ -200,31 +206,36 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
      * again. An instance is registered again only after its removal has been observed, which could
      * otherwise be missed.
      */
-    private double change(int number, BlockingQueue<Integer> gone) throws InterruptedException {
-        boolean away = number % 2 == 0 || number < AWAY;
-        int instance = away ? Math.floorMod(number * 7919, services * size) : gone.take();
-        if (away) {
-            remove(instance);
+    private double change(int number, BlockingQueue<Integer> removed) throws InterruptedException {
+        boolean isRemoval = number % 2 == 0 || number < ABSENT_INSTANCES;
+        int instance =
+                isRemoval
+                        ? Math.floorMod(number * 7919, services * instancesPerService)
+                        : removed.take();
+        if (isRemoval) {
+            deregister(instance);
         } else {
-            put(instance);
+            register(instance);
         }
-        long begun = System.nanoTime();
+        long startNanos = System.nanoTime();
         Awaitility.await()
                 .pollInSameThread()
                 .pollDelay(Duration.ofMillis(4))
                 .pollInterval(Duration.ofMillis(6))
-                .atMost(LONGEST_LAG)
+                .atMost(PROPAGATION_TIMEOUT)
                 .until(() ->
-                        site.haproxy().serving(name(instance / size)).contains(port(instance))
-                                != away);
-        double lag = Figures.millisSince(begun);
-        if (away) {
-            gone.add(instance);
+                        site.haproxy()
+                                        .servingPorts(name(instance / instancesPerService))
+                                        .contains(port(instance))
+                                != isRemoval);
+        double lag = Measurements.millisSince(startNanos);
+        if (isRemoval) {
+            removed.add(instance);
         }
         return lag;
     }
 
-    private void put(int instance) {
+    private void register(int instance) {
         site.put(
                 site.agent(),
                 "/v1/catalog/register",
@@ -234,18 +245,18 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
                 """
                         .formatted(
                                 instance % 20,
-                                name(instance / size),
+                                name(instance / instancesPerService),
                                 instance,
-                                name(instance / size),
+                                name(instance / instancesPerService),
                                 port(instance)));
     }
 
-    private void remove(int instance) {
+    private void deregister(int instance) {
         site.put(
                 site.agent(),
                 "/v1/catalog/deregister",
                 "{\"Node\": \"node-%d\", \"ServiceID\": \"%s-%d\"}"
-                        .formatted(instance % 20, name(instance / size), instance));
+                        .formatted(instance % 20, name(instance / instancesPerService), instance));
     }
 
     private static String name(int service) {

@@ -42,47 +42,50 @@ import registry.it.ProcessStats;
  * <p>This class starts and kills HAProxy itself, so that tests can distinguish an operator's
  * actions from those of {@code registry-haproxy}.
  */
-final class Site implements AutoCloseable {
+final class HaproxyEnvironment implements AutoCloseable {
     static final String WEB = "web";
     static final int BACKENDS = 3;
-    private static final Duration ASK = Duration.ofSeconds(30);
-    private static final Duration PATIENCE = Duration.ofSeconds(90);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
-    private final Path folder;
+    private final Path directory;
     private final HaproxySocket socket;
     private final List<AgentProcess> agents = new ArrayList<>();
     private final Map<String, Instance> instances = new LinkedHashMap<>();
-    private final int front = Ports.free(1)[0];
-    private final ScheduledExecutorService somebody = Executors.newSingleThreadScheduledExecutor();
-    private Process companion;
+    private final int frontendPort = Ports.free(1)[0];
+    private final ScheduledExecutorService backgroundReloader =
+            Executors.newSingleThreadScheduledExecutor();
+    private Process registryHaproxy;
     private Process haproxy;
     private String token = "";
-    private int named;
+    private int backendCount;
     private boolean ownsAgents = true;
 
     /** A backend with its service ID, port and process. */
     record Instance(String id, int port, Process process) {}
 
-    private Site(Path folder) {
-        this.folder = folder;
+    private HaproxyEnvironment(Path directory) {
+        this.directory = directory;
         this.socket =
-                new HaproxySocket(folder.resolve("admin.sock"), folder.resolve("master.sock"));
+                new HaproxySocket(
+                        directory.resolve("admin.sock"), directory.resolve("master.sock"));
     }
 
     /**
      * Starts all components with three backends for {@code web}. HAProxy is reloaded every four
      * seconds in the background, to simulate an operator or another tool.
      */
-    static Site start(Path folder, int agents) {
-        return start(folder, agents, BACKENDS, Duration.ofSeconds(4));
+    static HaproxyEnvironment start(Path directory, int agents) {
+        return start(directory, agents, BACKENDS, Duration.ofSeconds(4));
     }
 
-    static Site start(Path folder, int agents, int backends, Duration reloads) {
+    static HaproxyEnvironment start(
+            Path directory, int agents, int backends, Duration reloadInterval) {
         List<AgentProcess> all = new ArrayList<>();
         for (int i = 0; i < agents; i++) {
             all.add(AgentProcess.agent().start());
         }
-        return start(folder, all, backends, reloads, "");
+        return start(directory, all, backends, reloadInterval, "");
     }
 
     /**
@@ -91,23 +94,30 @@ final class Site implements AutoCloseable {
      *
      * @param token the ACL token of {@code registry-haproxy}, or an empty string for none
      */
-    static Site start(
-            Path folder, List<AgentProcess> agents, int backends, Duration reloads, String token) {
-        var site = new Site(folder);
+    static HaproxyEnvironment start(
+            Path directory,
+            List<AgentProcess> agents,
+            int backends,
+            Duration reloadInterval,
+            String token) {
+        var site = new HaproxyEnvironment(directory);
         site.agents.addAll(agents);
         site.token = token;
         try {
             for (int i = 0; i < backends; i++) {
                 site.register(site.startBackend());
             }
-            site.input(site.webService(""));
-            site.startCompanion();
-            await(() -> Files.exists(site.configFile()));
+            site.writeServices(site.webService(""));
+            site.startRegistryHaproxy();
+            await(() -> Files.exists(site.haproxyConfigFile()));
             site.startHaproxy();
             site.awaitServing();
-            long pause = reloads.toMillis();
-            site.somebody.scheduleWithFixedDelay(
-                    () -> site.socket.reload(), pause, pause, TimeUnit.MILLISECONDS);
+            long intervalMillis = reloadInterval.toMillis();
+            site.backgroundReloader.scheduleWithFixedDelay(
+                    () -> site.socket.reload(),
+                    intervalMillis,
+                    intervalMillis,
+                    TimeUnit.MILLISECONDS);
         } catch (RuntimeException | Error e) {
             String logs = site.logs();
             site.close();
@@ -123,14 +133,15 @@ final class Site implements AutoCloseable {
      *     environments can share it
      * @param configure a callback that writes the configuration file
      */
-    static Site start(Path folder, AgentProcess agent, Consumer<Site> configure) {
-        var site = new Site(folder);
+    static HaproxyEnvironment start(
+            Path directory, AgentProcess agent, Consumer<HaproxyEnvironment> configure) {
+        var site = new HaproxyEnvironment(directory);
         site.agents.add(agent);
         site.ownsAgents = false;
         try {
             configure.accept(site);
-            site.startCompanion();
-            await(() -> Files.exists(site.configFile()));
+            site.startRegistryHaproxy();
+            await(() -> Files.exists(site.haproxyConfigFile()));
             site.startHaproxy();
             await(site::isInSync);
         } catch (RuntimeException | Error e) {
@@ -141,8 +152,8 @@ final class Site implements AutoCloseable {
         return site;
     }
 
-    int front() {
-        return front;
+    int frontendPort() {
+        return frontendPort;
     }
 
     HaproxySocket haproxy() {
@@ -157,13 +168,13 @@ final class Site implements AutoCloseable {
         return List.copyOf(instances.values());
     }
 
-    Path configFile() {
-        return folder.resolve("haproxy.cfg");
+    Path haproxyConfigFile() {
+        return directory.resolve("haproxy.cfg");
     }
 
-    String configText() {
+    String haproxyConfig() {
         try {
-            return Files.readString(configFile());
+            return Files.readString(haproxyConfigFile());
         } catch (IOException e) {
             return "";
         }
@@ -172,20 +183,20 @@ final class Site implements AutoCloseable {
     /**
      * Returns the configuration entry of the service {@code web}, with the given additional lines.
      */
-    String webService(String more) {
-        return serviceEntry(WEB, front, "check: {path: /}\ndrain: 5s\n" + more);
+    String webService(String extraLines) {
+        return serviceEntry(WEB, frontendPort, "check: {path: /}\ndrain: 5s\n" + extraLines);
     }
 
-    static String serviceEntry(String key, int port, String more) {
-        return key + ":\n  bind: 127.0.0.1:" + port + "\n" + more.indent(2);
+    static String serviceEntry(String key, int port, String extraLines) {
+        return key + ":\n  bind: 127.0.0.1:" + port + "\n" + extraLines.indent(2);
     }
 
     /**
      * Writes the configuration file with these service entries, which may be followed by a {@code
      * publish} section. A running {@code registry-haproxy} is not notified.
      */
-    void input(String services) {
-        writeInput(
+    void writeServices(String services) {
+        writeConfig(
                 "",
                 "services:\n" + (services.contains("\npublish:") ? services : services.indent(2)));
     }
@@ -196,7 +207,7 @@ final class Site implements AutoCloseable {
      * @param haproxyKeys additional lines of the {@code haproxy} section
      * @param sections the top-level sections that follow it
      */
-    void writeInput(String haproxyKeys, String sections) {
+    void writeConfig(String haproxyKeys, String sections) {
         var text = new StringBuilder("agents:\n");
         agents.forEach(agent -> text.append("  - http://").append(agent.http()).append('\n'));
         text.append(token.isEmpty() ? "" : "wait: 1s\ntoken: " + token + "\n");
@@ -210,8 +221,8 @@ final class Site implements AutoCloseable {
                 """);
         text.append(haproxyKeys.indent(2)).append(sections);
         try {
-            Path next = Files.writeString(folder.resolve("input.new"), text);
-            Files.move(next, inputFile(), StandardCopyOption.ATOMIC_MOVE);
+            Path next = Files.writeString(directory.resolve("input.new"), text);
+            Files.move(next, registryHaproxyConfigFile(), StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             throw new IllegalStateException(
                     "failed to write the registry-haproxy configuration file", e);
@@ -222,56 +233,56 @@ final class Site implements AutoCloseable {
      * Replaces the configured services, sends SIGHUP to {@code registry-haproxy}, and waits until
      * HAProxy has loaded the new configuration.
      */
-    void change(String services) {
-        input(services);
-        String before = socket.version();
-        signal(companion, "HUP");
+    void applyServices(String services) {
+        writeServices(services);
+        String before = socket.configVersion();
+        signal(registryHaproxy, "HUP");
         try {
-            await(() -> !socket.version().equals(before) && isInSync());
+            await(() -> !socket.configVersion().equals(before) && isInSync());
         } catch (RuntimeException e) {
             throw new AssertionError("HAProxy did not load the new configuration\n" + logs(), e);
         }
     }
 
-    private Path inputFile() {
-        return folder.resolve("haproxy.yaml");
+    private Path registryHaproxyConfigFile() {
+        return directory.resolve("haproxy.yaml");
     }
 
-    void startCompanion() {
-        companion =
+    void startRegistryHaproxy() {
+        registryHaproxy =
                 spawn(
                         "registry-haproxy",
                         Launcher.registryHaproxy().toString(),
                         "run",
                         "-config",
-                        inputFile().toString());
+                        registryHaproxyConfigFile().toString());
     }
 
-    void killCompanion() {
-        kill(companion);
+    void killRegistryHaproxy() {
+        kill(registryHaproxy);
     }
 
     /** Stops {@code registry-haproxy} with SIGTERM and waits until it has exited. */
-    void stopCompanion() {
-        companion.destroy();
-        companion.onExit().join();
+    void stopRegistryHaproxy() {
+        registryHaproxy.destroy();
+        registryHaproxy.onExit().join();
     }
 
     /** Returns whether the running {@code registry-haproxy} has written a report. */
-    boolean hasCompanionStarted() {
-        return report().replace(" ", "").contains("\"pid\":" + companion.pid() + ",");
+    boolean hasRegistryHaproxyStarted() {
+        return report().replace(" ", "").contains("\"pid\":" + registryHaproxy.pid() + ",");
     }
 
-    boolean isCompanionAlive() {
-        return companion.isAlive();
+    boolean isRegistryHaproxyAlive() {
+        return registryHaproxy.isAlive();
     }
 
-    void hangUpCompanion() {
-        signal(companion, "HUP");
+    void reloadRegistryHaproxy() {
+        signal(registryHaproxy, "HUP");
     }
 
-    ProcessStats companionFigures() {
-        return ProcessStats.of(companion.pid());
+    ProcessStats registryHaproxyStats() {
+        return ProcessStats.of(registryHaproxy.pid());
     }
 
     Launcher.Result status() {
@@ -280,14 +291,15 @@ final class Site implements AutoCloseable {
                         Launcher.registryHaproxy().toString(),
                         "status",
                         "-config",
-                        inputFile().toString()),
+                        registryHaproxyConfigFile().toString()),
                 Map.of(),
                 "");
     }
 
     /** Returns how many times {@code registry-haproxy} has reloaded HAProxy. */
-    int reloads() {
-        return read(folder.resolve("registry-haproxy.log")).split("reloading HAProxy").length - 1;
+    int reloadCount() {
+        return read(directory.resolve("registry-haproxy.log")).split("reloading HAProxy").length
+                - 1;
     }
 
     /**
@@ -295,9 +307,9 @@ final class Site implements AutoCloseable {
      * same configuration version.
      */
     boolean isInSync() {
-        String loaded = socket.version();
+        String loaded = socket.configVersion();
         return !loaded.isEmpty()
-                && configText().contains("set-var proc.cfgver int(" + loaded + ")")
+                && haproxyConfig().contains("set-var proc.cfgver int(" + loaded + ")")
                 && report().replace(" ", "").contains("\"desiredVersion\":" + loaded + ",");
     }
 
@@ -306,7 +318,7 @@ final class Site implements AutoCloseable {
      * there is none.
      */
     String report() {
-        return read(folder.resolve("data/status.json"));
+        return read(directory.resolve("data/status.json"));
     }
 
     void startHaproxy() {
@@ -316,16 +328,16 @@ final class Site implements AutoCloseable {
                         "haproxy",
                         "-W",
                         "-S",
-                        folder.resolve("master.sock") + ",level,admin,mode,600",
+                        directory.resolve("master.sock") + ",level,admin,mode,600",
                         "-f",
-                        configFile().toString());
+                        haproxyConfigFile().toString());
     }
 
     /** Reloads HAProxy as an operator does, and waits for the new worker. */
     void reloadHaproxy() {
         long before = socket.workerPid();
         Awaitility.await()
-                .atMost(PATIENCE)
+                .atMost(TIMEOUT)
                 .pollDelay(Duration.ZERO)
                 .ignoreExceptionsInstanceOf(ConditionTimeoutException.class)
                 .until(() -> {
@@ -351,7 +363,7 @@ final class Site implements AutoCloseable {
 
     /** Starts a backend and waits until it responds. The backend is not registered. */
     Instance startBackend() {
-        return startBackend(WEB + "-" + ++named, Ports.free(1)[0]);
+        return startBackend(WEB + "-" + ++backendCount, Ports.free(1)[0]);
     }
 
     /**
@@ -378,15 +390,15 @@ final class Site implements AutoCloseable {
             throw new IllegalStateException("failed to start a backend", e);
         }
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
-        await(() -> OpenLoop.send(address, System.nanoTime()).isGood());
+        await(() -> LoadGenerator.send(address, System.nanoTime()).isSuccess());
         return new Instance(id, port, process);
     }
 
     /** Restarts a killed backend on the same port. */
     Instance restart(Instance dead) {
-        Instance again = startBackend(dead.id(), dead.port());
-        instances.computeIfPresent(dead.id(), (id, before) -> again);
-        return again;
+        Instance restarted = startBackend(dead.id(), dead.port());
+        instances.computeIfPresent(dead.id(), (id, before) -> restarted);
+        return restarted;
     }
 
     /**
@@ -423,21 +435,22 @@ final class Site implements AutoCloseable {
      *
      * @param result {@code pass} or {@code fail}
      */
-    void check(Instance instance, String verdict) {
+    void updateCheck(Instance instance, String result) {
         agents.forEach(
-                agent -> put(agent, "/v1/agent/check/" + verdict + "/ttl-" + instance.id(), ""));
+                agent -> put(agent, "/v1/agent/check/" + result + "/ttl-" + instance.id(), ""));
     }
 
     void put(AgentProcess agent, String path, String body) {
-        RegistryClient.Response answer = tryPut(agent, path, body);
-        if (!answer.isOk()) {
-            throw new IllegalStateException(path + ": " + answer.status() + " " + answer.text());
+        RegistryClient.Response response = tryPut(agent, path, body);
+        if (!response.isOk()) {
+            throw new IllegalStateException(
+                    path + ": " + response.status() + " " + response.text());
         }
     }
 
     static RegistryClient.Response tryPut(AgentProcess agent, String path, String body) {
         try {
-            return agent.client().put(path, body.getBytes(UTF_8), ASK);
+            return agent.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
         } catch (IOException e) {
             throw new IllegalStateException("PUT " + path, e);
         } catch (InterruptedException e) {
@@ -448,20 +461,20 @@ final class Site implements AutoCloseable {
 
     /** Waits until HAProxy serves exactly the registered instances. */
     void awaitServing() {
-        Set<Integer> wanted = new TreeSet<>();
-        instances.values().forEach(instance -> wanted.add(instance.port()));
-        awaitServing(wanted);
+        Set<Integer> expected = new TreeSet<>();
+        instances.values().forEach(instance -> expected.add(instance.port()));
+        awaitServing(expected);
     }
 
-    void awaitServing(Set<Integer> wanted) {
+    void awaitServing(Set<Integer> expected) {
         try {
-            await(() -> socket.serving(WEB).equals(wanted));
+            await(() -> socket.servingPorts(WEB).equals(expected));
         } catch (RuntimeException e) {
             throw new AssertionError(
                     "expected ports "
-                            + wanted
+                            + expected
                             + ", but HAProxy serves "
-                            + socket.serving(WEB)
+                            + socket.servingPorts(WEB)
                             + "\n"
                             + logs(),
                     e);
@@ -472,13 +485,13 @@ final class Site implements AutoCloseable {
      * Returns how many of the expected instances HAProxy serves. Waits for all of them first,
      * because an instance may briefly fail HAProxy's health check on an overloaded host.
      */
-    int served(List<Instance> wanted) {
-        List<Integer> ports = wanted.stream().map(Instance::port).toList();
+    int countServed(List<Instance> expected) {
+        List<Integer> ports = expected.stream().map(Instance::port).toList();
         try {
-            await(() -> socket.serving(WEB).containsAll(ports));
+            await(() -> socket.servingPorts(WEB).containsAll(ports));
             return ports.size();
         } catch (ConditionTimeoutException e) {
-            return (int) ports.stream().filter(socket.serving(WEB)::contains).count();
+            return (int) ports.stream().filter(socket.servingPorts(WEB)::contains).count();
         }
     }
 
@@ -486,9 +499,9 @@ final class Site implements AutoCloseable {
      * Waits until HAProxy serves the port, or no longer serves it, and returns the milliseconds
      * elapsed since {@code sinceNanos}.
      */
-    double millisUntil(int port, boolean served, long since) {
-        await(() -> socket.serving(WEB).contains(port) == served);
-        return Figures.millisSince(since);
+    double millisUntil(int port, boolean served, long sinceNanos) {
+        await(() -> socket.servingPorts(WEB).contains(port) == served);
+        return Measurements.millisSince(sinceNanos);
     }
 
     /**
@@ -502,7 +515,7 @@ final class Site implements AutoCloseable {
                 .pollInterval(
                         IterativePollInterval.iterative(
                                 last -> last.multipliedBy(6).dividedBy(5), Duration.ofMillis(1)))
-                .atMost(PATIENCE)
+                .atMost(TIMEOUT)
                 .until(condition);
     }
 
@@ -522,11 +535,11 @@ final class Site implements AutoCloseable {
     private Process spawn(String name, String... command) {
         var builder =
                 new ProcessBuilder(command)
-                        .directory(folder.toFile())
+                        .directory(directory.toFile())
                         .redirectErrorStream(true)
                         .redirectOutput(
                                 ProcessBuilder.Redirect.appendTo(
-                                        folder.resolve(name + ".log").toFile()));
+                                        directory.resolve(name + ".log").toFile()));
         Launcher.removeConsulVariables(builder);
         try {
             return builder.start();
@@ -546,7 +559,7 @@ final class Site implements AutoCloseable {
     }
 
     private String tail(String name) {
-        String text = read(folder.resolve(name));
+        String text = read(directory.resolve(name));
         return text.substring(Math.max(0, text.length() - 6_000));
     }
 
@@ -560,9 +573,9 @@ final class Site implements AutoCloseable {
 
     @Override
     public void close() {
-        somebody.shutdownNow();
-        if (companion != null) {
-            companion.destroy();
+        backgroundReloader.shutdownNow();
+        if (registryHaproxy != null) {
+            registryHaproxy.destroy();
         }
         if (haproxy != null) {
             killHaproxy();
@@ -571,10 +584,10 @@ final class Site implements AutoCloseable {
         if (ownsAgents) {
             agents.forEach(AgentProcess::close);
         }
-        if (companion != null) {
+        if (registryHaproxy != null) {
             try {
-                if (!companion.waitFor(5, TimeUnit.SECONDS)) {
-                    kill(companion);
+                if (!registryHaproxy.waitFor(5, TimeUnit.SECONDS)) {
+                    kill(registryHaproxy);
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

@@ -7,17 +7,17 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import registry.it.Ports;
-import registry.it.haproxy.Site.Instance;
+import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
  * Scenarios that change the registered instances under load: deployments, a flapping check, a
  * registry outage and the loss of all instances. Each scenario leaves three backends serving
  * traffic.
  */
-record Changes(Site site) {
+record ChangeScenarios(HaproxyEnvironment site) {
     /** The failed requests and the HAProxy reloads that a scenario caused. */
     record Outcome(int failed, String failures, int reloads) {
-        static Outcome of(OpenLoop load, int reloads) {
+        static Outcome of(LoadGenerator load, int reloads) {
             return new Outcome(load.failed(), load.failures().toString(), reloads);
         }
     }
@@ -27,32 +27,37 @@ record Changes(Site site) {
      * request.
      */
     double registerToFirstRequest(int rate) {
-        try (var load = new OpenLoop(site.front(), rate)) {
+        try (var load = new LoadGenerator(site.frontendPort(), rate)) {
             load.runFor(Duration.ofMillis(500));
-            double millis = registerUnder(load);
+            double millis = registerUnderLoad(load);
             load.stop();
             return millis;
         }
     }
 
-    double registerUnder(OpenLoop load) {
-        Instance fresh = site.startBackend();
+    double registerUnderLoad(LoadGenerator load) {
+        Instance newInstance = site.startBackend();
         try {
-            long begun = System.nanoTime();
-            site.register(fresh);
-            double millis = millisToFirst(load, fresh, begun);
-            site.deregister(fresh);
-            Site.await(() -> !site.haproxy().serving(Site.WEB).contains(fresh.port()));
+            long startNanos = System.nanoTime();
+            site.register(newInstance);
+            double millis = millisToFirstResponse(load, newInstance, startNanos);
+            site.deregister(newInstance);
+            HaproxyEnvironment.await(() ->
+                    !site.haproxy()
+                            .servingPorts(HaproxyEnvironment.WEB)
+                            .contains(newInstance.port()));
             return millis;
         } finally {
-            fresh.process().destroyForcibly();
+            newInstance.process().destroyForcibly();
         }
     }
 
-    private static double millisToFirst(OpenLoop load, Instance instance, long begun) {
-        Site.await(() -> load.firstFrom(instance.id(), begun).isPresent());
-        OptionalLong first = load.firstFrom(instance.id(), begun);
-        return (first.orElseThrow() - begun) / 1e6;
+    private static double millisToFirstResponse(
+            LoadGenerator load, Instance instance, long startNanos) {
+        HaproxyEnvironment.await(
+                () -> load.firstResponseWith(instance.id(), startNanos).isPresent());
+        OptionalLong first = load.firstResponseWith(instance.id(), startNanos);
+        return (first.orElseThrow() - startNanos) / 1e6;
     }
 
     /**
@@ -62,8 +67,8 @@ record Changes(Site site) {
      *     instead of being killed while it serves traffic
      */
     Outcome replaceAll(int rate, boolean drained) {
-        int before = site.reloads();
-        try (var load = new OpenLoop(site.front(), rate)) {
+        int before = site.reloadCount();
+        try (var load = new LoadGenerator(site.frontendPort(), rate)) {
             load.runFor(Duration.ofMillis(500));
             for (Instance old : site.instances()) {
                 Instance next = site.startBackend();
@@ -72,17 +77,18 @@ record Changes(Site site) {
                 if (drained) {
                     site.deregister(old);
                     site.awaitServing();
-                    Site.await(() -> site.haproxy().connections(Site.WEB, old.port()) == 0);
+                    HaproxyEnvironment.await(() ->
+                            site.haproxy().connections(HaproxyEnvironment.WEB, old.port()) == 0);
                     old.process().destroy();
                 } else {
-                    Site.kill(old.process());
+                    HaproxyEnvironment.kill(old.process());
                     site.deregister(old);
                     site.awaitServing();
                 }
                 load.runFor(Duration.ofMillis(500));
             }
             load.stop();
-            return Outcome.of(load, site.reloads() - before);
+            return Outcome.of(load, site.reloadCount() - before);
         }
     }
 
@@ -93,43 +99,51 @@ record Changes(Site site) {
      * @param convergenceMillis the time for a status change to reach HAProxy after the flapping has
      *     stopped
      */
-    record Flap(Outcome outcome, double cpuPercent, double rightMillis, int changes) {}
+    record FlapResult(Outcome outcome, double cpuPercent, double convergenceMillis, int changes) {}
 
     /**
      * Toggles the check of one instance {@code hertz} times per second. Then sets it to critical
      * and to passing, and measures how long each change takes to reach HAProxy.
      */
-    Flap flap(int rate, int hertz, Duration time) {
+    FlapResult flap(int rate, int hertz, Duration time) {
         Instance victim = site.instances().get(1);
-        int before = site.reloads();
+        int before = site.reloadCount();
         var flips = new AtomicInteger();
-        try (var load = new OpenLoop(site.front(), rate);
-                var clock = Executors.newSingleThreadScheduledExecutor()) {
+        try (var load = new LoadGenerator(site.frontendPort(), rate);
+                var scheduler = Executors.newSingleThreadScheduledExecutor()) {
             load.runFor(Duration.ofMillis(500));
-            Duration cpuBefore = site.companionFigures().cpu();
-            long begun = System.nanoTime();
-            clock.scheduleAtFixedRate(
-                    () -> site.check(victim, flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),
+            Duration cpuBefore = site.registryHaproxyStats().cpu();
+            long startNanos = System.nanoTime();
+            scheduler.scheduleAtFixedRate(
+                    () ->
+                            site.updateCheck(
+                                    victim, flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),
                     0,
                     1_000_000 / hertz,
                     TimeUnit.MICROSECONDS);
             load.runFor(time);
-            clock.shutdown();
-            if (!clock.awaitTermination(30, TimeUnit.SECONDS)) {
+            scheduler.shutdown();
+            if (!scheduler.awaitTermination(30, TimeUnit.SECONDS)) {
                 throw new IllegalStateException(
                         "timed out waiting for the registry to accept the check updates");
             }
-            double seconds = Figures.millisSince(begun) / 1e3;
-            double cpu = site.companionFigures().cpu().minus(cpuBefore).toMillis() / 10.0 / seconds;
+            double seconds = Measurements.millisSince(startNanos) / 1e3;
+            double cpu =
+                    site.registryHaproxyStats().cpu().minus(cpuBefore).toMillis() / 10.0 / seconds;
             long last = System.nanoTime();
-            site.check(victim, "fail");
-            double right = site.millisUntil(victim.port(), false, last);
+            site.updateCheck(victim, "fail");
+            double convergenceMillis = site.millisUntil(victim.port(), false, last);
             last = System.nanoTime();
-            site.check(victim, "pass");
-            right = Math.max(right, site.millisUntil(victim.port(), true, last));
+            site.updateCheck(victim, "pass");
+            convergenceMillis =
+                    Math.max(convergenceMillis, site.millisUntil(victim.port(), true, last));
             site.awaitServing();
             load.stop();
-            return new Flap(Outcome.of(load, site.reloads() - before), cpu, right, flips.get());
+            return new FlapResult(
+                    Outcome.of(load, site.reloadCount() - before),
+                    cpu,
+                    convergenceMillis,
+                    flips.get());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted", e);
@@ -142,34 +156,35 @@ record Changes(Site site) {
      * @param catchUpMillis the time from the agent's restart until a newly registered instance has
      *     served its first request
      */
-    record Away(Outcome outcome, int served, double followsMillis) {}
+    record OutageResult(Outcome outcome, int served, double catchUpMillis) {}
 
     /**
      * Kills the only agent and restarts it after {@code time}. During the outage, {@code
      * registry-haproxy} is also killed and restarted.
      */
-    Away registryAway(int rate, Duration time) {
-        int before = site.reloads();
-        Instance fresh = site.startBackend();
-        try (var load = new OpenLoop(site.front(), rate)) {
+    OutageResult registryOutage(int rate, Duration time) {
+        int before = site.reloadCount();
+        Instance newInstance = site.startBackend();
+        try (var load = new LoadGenerator(site.frontendPort(), rate)) {
             load.runFor(Duration.ofMillis(500));
             site.agent().kill();
             load.runFor(time.dividedBy(3));
-            site.killCompanion();
+            site.killRegistryHaproxy();
             load.runFor(time.dividedBy(3));
-            site.startCompanion();
+            site.startRegistryHaproxy();
             load.runFor(time.dividedBy(3));
-            int served = site.served(site.instances());
+            int served = site.countServed(site.instances());
             site.agent().restart();
-            long back = System.nanoTime();
-            site.register(fresh);
-            double follows = millisToFirst(load, fresh, back);
-            site.deregister(fresh);
+            long recoveredAt = System.nanoTime();
+            site.register(newInstance);
+            double catchUpMillis = millisToFirstResponse(load, newInstance, recoveredAt);
+            site.deregister(newInstance);
             site.awaitServing();
             load.stop();
-            return new Away(Outcome.of(load, site.reloads() - before), served, follows);
+            return new OutageResult(
+                    Outcome.of(load, site.reloadCount() - before), served, catchUpMillis);
         } finally {
-            fresh.process().destroyForcibly();
+            newInstance.process().destroyForcibly();
         }
     }
 
@@ -183,7 +198,7 @@ record Changes(Site site) {
      * @param recoveredMillis the time from the instances passing again until requests succeed with
      *     both {@code drop} and {@code after}
      */
-    record Vanish(
+    record EmptyServiceResult(
             int keepFailed,
             String keepFailures,
             int kept,
@@ -196,62 +211,69 @@ record Changes(Site site) {
      * Fails the checks of all instances while the service is proxied three times, once with each
      * {@code on_empty} policy.
      */
-    Vanish vanish(int rate, Duration after) {
+    EmptyServiceResult failAllInstances(int rate, Duration after) {
         int[] ports = Ports.free(2);
-        site.change(
+        site.applyServices(
                 site.webService("")
-                        + Site.serviceEntry(
+                        + HaproxyEnvironment.serviceEntry(
                                 "dropping",
                                 ports[0],
                                 "service: web\non_empty: drop\ncheck: {path: /}")
-                        + Site.serviceEntry(
+                        + HaproxyEnvironment.serviceEntry(
                                 "waiting",
                                 ports[1],
                                 "service: web\non_empty: {after: %dms}\ncheck: {path: /}"
                                         .formatted(after.toMillis())));
         List<Instance> all = site.instances();
-        int reloads = site.reloads();
-        try (var keep = new OpenLoop(site.front(), rate);
-                var drop = new OpenLoop(ports[0], rate);
-                var wait = new OpenLoop(ports[1], rate)) {
+        int reloads = site.reloadCount();
+        try (var keep = new LoadGenerator(site.frontendPort(), rate);
+                var drop = new LoadGenerator(ports[0], rate);
+                var delayedDrop = new LoadGenerator(ports[1], rate)) {
             keep.runFor(Duration.ofSeconds(1));
-            if (drop.failed() + wait.failed() > 0) {
+            if (drop.failed() + delayedDrop.failed() > 0) {
                 throw new IllegalStateException(
                         "requests failed before the scenario started: "
                                 + drop.failures()
-                                + wait.failures());
+                                + delayedDrop.failures());
             }
-            long gone = System.nanoTime();
-            all.forEach(instance -> site.check(instance, "fail"));
-            Site.await(() -> firstFailure(drop, gone) > 0 && firstFailure(wait, gone) > 0);
-            double dropMillis = (firstFailure(drop, gone) - gone) / 1e6;
-            double afterMillis = (firstFailure(wait, gone) - gone) / 1e6;
-            int kept = site.haproxy().serving(Site.WEB).size();
+            long failedAt = System.nanoTime();
+            all.forEach(instance -> site.updateCheck(instance, "fail"));
+            HaproxyEnvironment.await(() ->
+                    firstFailure(drop, failedAt) > 0 && firstFailure(delayedDrop, failedAt) > 0);
+            double dropMillis = (firstFailure(drop, failedAt) - failedAt) / 1e6;
+            double afterMillis = (firstFailure(delayedDrop, failedAt) - failedAt) / 1e6;
+            int kept = site.haproxy().servingPorts(HaproxyEnvironment.WEB).size();
             keep.runFor(Duration.ofMillis(500));
-            long back = System.nanoTime();
-            all.forEach(instance -> site.check(instance, "pass"));
-            Site.await(() -> firstGood(drop, back) > 0 && firstGood(wait, back) > 0);
+            long recoveredAt = System.nanoTime();
+            all.forEach(instance -> site.updateCheck(instance, "pass"));
+            HaproxyEnvironment.await(() ->
+                    firstSuccess(drop, recoveredAt) > 0
+                            && firstSuccess(delayedDrop, recoveredAt) > 0);
             double recovered =
-                    (Math.max(firstGood(drop, back), firstGood(wait, back)) - back) / 1e6;
+                    (Math.max(
+                                            firstSuccess(drop, recoveredAt),
+                                            firstSuccess(delayedDrop, recoveredAt))
+                                    - recoveredAt)
+                            / 1e6;
             site.awaitServing();
             keep.stop();
-            return new Vanish(
+            return new EmptyServiceResult(
                     keep.failed(),
                     keep.failures().toString(),
                     kept,
                     dropMillis,
                     afterMillis,
                     recovered,
-                    site.reloads() - reloads);
+                    site.reloadCount() - reloads);
         } finally {
-            site.change(site.webService(""));
+            site.applyServices(site.webService(""));
         }
     }
 
-    private static long firstFailure(OpenLoop load, long since) {
+    private static long firstFailure(LoadGenerator load, long since) {
         return load.samples().stream()
-                .filter(sample -> !sample.isGood() && sample.intended() - since > 0)
-                .mapToLong(OpenLoop.Sample::end)
+                .filter(sample -> !sample.isSuccess() && sample.scheduledNanos() - since > 0)
+                .mapToLong(LoadGenerator.Sample::end)
                 .min()
                 .orElse(0);
     }
@@ -260,10 +282,10 @@ record Changes(Site site) {
      * Returns when the first successful request that was scheduled after {@code since} completed,
      * or 0 if there is none.
      */
-    private static long firstGood(OpenLoop load, long since) {
+    private static long firstSuccess(LoadGenerator load, long since) {
         return load.samples().stream()
-                .filter(sample -> sample.isGood() && sample.intended() - since > 0)
-                .mapToLong(OpenLoop.Sample::end)
+                .filter(sample -> sample.isSuccess() && sample.scheduledNanos() - since > 0)
+                .mapToLong(LoadGenerator.Sample::end)
                 .min()
                 .orElse(0);
     }

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Map;
 
 /** Collects the results of benchmark runs and formats them as a Markdown table. */
-final class HaproxyTable {
-    private final Map<HaproxyRow, List<Double>> figures = new EnumMap<>(HaproxyRow.class);
+final class BenchmarkTable {
+    private final Map<BenchmarkRow, List<Double>> results = new EnumMap<>(BenchmarkRow.class);
 
-    void add(HaproxyRow row, double figure) {
-        figures.computeIfAbsent(row, first -> new ArrayList<>()).add(figure);
+    void add(BenchmarkRow row, double value) {
+        results.computeIfAbsent(row, first -> new ArrayList<>()).add(value);
     }
 
     @Override
@@ -20,7 +20,7 @@ final class HaproxyTable {
                 new String[] {
                     "measurement", "result", "worst", "runs", "best known", "target", "met"
                 });
-        figures.forEach((row, runs) -> lines.add(cells(row, runs)));
+        results.forEach((row, runs) -> lines.add(cells(row, runs)));
         int columns = lines.getFirst().length;
         var widths = new int[columns];
         for (String[] line : lines) {
@@ -46,17 +46,17 @@ final class HaproxyTable {
         return text.toString();
     }
 
-    private static String[] cells(HaproxyRow row, List<Double> runs) {
-        double worst = Figures.max(runs);
-        double ours = row.isCount() ? worst : Figures.median(runs);
+    private static String[] cells(BenchmarkRow row, List<Double> runs) {
+        double worst = Measurements.max(runs);
+        double result = row.isCount() ? worst : Measurements.median(runs);
         return new String[] {
             row.label(),
-            HaproxyRow.text(ours),
-            row.isCount() ? "" : HaproxyRow.text(worst),
+            BenchmarkRow.format(result),
+            row.isCount() ? "" : BenchmarkRow.format(worst),
             Integer.toString(runs.size()),
-            row.best(),
-            row.aim(),
-            row.isMet(ours) ? "yes" : "NO"
+            row.bestKnown(),
+            row.target(),
+            row.isMet(result) ? "yes" : "NO"
         };
     }
 }

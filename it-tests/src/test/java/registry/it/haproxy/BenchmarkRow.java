@@ -6,7 +6,7 @@ import java.util.Locale;
  * The rows of the benchmark table. Each has a label, a unit, the best result that was measured with
  * other tools, and a target.
  */
-enum HaproxyRow {
+enum BenchmarkRow {
     CHECK_OUT("check fails → removed from HAProxy, p99", "ms", "7–29", 100),
     CHECK_FAILED("… failed requests", "", "", 0),
     KILL_200_OUT("kill -9 of a backend at 200 req/s → removed", "ms", "410", 1000),
@@ -47,24 +47,26 @@ enum HaproxyRow {
     UNDRAINED_RELOADS("… reloads", "", "0", 0),
     FLAP_RELOADS("flapping at 20 Hz for 10 s: reloads", "", "0", 0),
     FLAP_CPU("… CPU usage of registry-haproxy (one core = 100)", "%", "41 (whole host)", 5),
-    FLAP_RIGHT("… time to converge afterward", "ms", "", 1000),
+    FLAP_CONVERGENCE("… time to converge afterward", "ms", "", 1000),
     FLAP_FAILED("… failed requests", "", "", 0),
-    AWAY_FAILED("registry down for 15 s, registry-haproxy restarted: failed requests", "", "0", 0),
-    AWAY_LOST("… backends lost", "", "0", 0),
-    AWAY_FOLLOWS("… agent restarted → first request to a new instance", "ms", "20–30", 1000),
-    VANISH_KEEP("all instances critical, on_empty keep: failed requests", "", "not supported", 0),
-    VANISH_DROP("… time until 503 with on_empty drop", "ms", "", 1000),
-    VANISH_AFTER("… time until 503 with on_empty after 2s, minus the 2 s", "ms", "", 1500),
-    VANISH_BACK("… time to recover", "ms", "20", 200),
-    HOSTILE_IN("over 1,000 hostile registrations: successful injections", "", "0 of 8", 0),
+    OUTAGE_FAILED(
+            "registry down for 15 s, registry-haproxy restarted: failed requests", "", "0", 0),
+    OUTAGE_LOST("… backends lost", "", "0", 0),
+    OUTAGE_CATCH_UP("… agent restarted → first request to a new instance", "ms", "20–30", 1000),
+    EMPTY_KEEP("all instances critical, on_empty keep: failed requests", "", "not supported", 0),
+    EMPTY_DROP("… time until 503 with on_empty drop", "ms", "", 1000),
+    EMPTY_AFTER("… time until 503 with on_empty after 2s, minus the 2 s", "ms", "", 1500),
+    EMPTY_RECOVERY("… time to recover", "ms", "20", 200),
+    HOSTILE_INJECTIONS("over 1,000 hostile registrations: successful injections", "", "0 of 8", 0),
     HOSTILE_FAILED("… failed requests", "", "", 0),
-    HOSTILE_UNNAMED("… not reported in status", "", "", 0),
-    HOSTILE_FOLLOWS("… register → first request during the attack", "ms", "", 1000),
-    BURSTS_WRONG("20 bursts of configuration changes: bursts that did not converge", "", "15", 0),
+    HOSTILE_UNREPORTED("… not reported in status", "", "", 0),
+    HOSTILE_REGISTER("… register → first request during the attack", "ms", "", 1000),
+    BURSTS_NOT_CONVERGED(
+            "20 bursts of configuration changes: bursts that did not converge", "", "15", 0),
     BURSTS_FAILED("… failed requests", "", "0", 0),
-    RESTART_WRONG("HAProxy killed and restarted: errors in the first 60 requests", "", "", 0),
-    RESTART_ALONE_WRONG("… with the registry down", "", "", 0),
-    RESTART_FILE_WRONG("… with the registry and registry-haproxy down", "", "", 0),
+    RESTART_ERRORS("HAProxy killed and restarted: errors in the first 60 requests", "", "", 0),
+    RESTART_NO_REGISTRY_ERRORS("… with the registry down", "", "", 0),
+    RESTART_FILE_ONLY_ERRORS("… with the registry and registry-haproxy down", "", "", 0),
     SCALE_LAG("200 × 20 instances, 50 changes/s, 60 s: lag, max", "ms", "", 1000),
     SCALE_RELOADS("… reloads", "", "", 0),
     SCALE_RSS("… RSS of registry-haproxy", "MB", "", 150),
@@ -77,27 +79,27 @@ enum HaproxyRow {
 
     private final String label;
     private final String unit;
-    private final String best;
-    private final double aim;
+    private final String bestKnown;
+    private final double target;
 
     /** Creates a count that is only reported and has no target. */
-    HaproxyRow(String label) {
+    BenchmarkRow(String label) {
         this(label, "", "", Double.POSITIVE_INFINITY);
     }
 
-    HaproxyRow(String label, String unit, String best, double aim) {
+    BenchmarkRow(String label, String unit, String bestKnown, double target) {
         this.label = label;
         this.unit = unit;
-        this.best = best;
-        this.aim = aim;
+        this.bestKnown = bestKnown;
+        this.target = target;
     }
 
     String label() {
         return unit.isEmpty() ? label : label + ", " + unit;
     }
 
-    String best() {
-        return best;
+    String bestKnown() {
+        return bestKnown;
     }
 
     /**
@@ -108,18 +110,18 @@ enum HaproxyRow {
         return unit.isEmpty();
     }
 
-    String aim() {
-        if (Double.isInfinite(aim)) {
+    String target() {
+        if (Double.isInfinite(target)) {
             return "none";
         }
-        return isCount() ? (aim == 0 ? "0" : "≤ " + text(aim)) : "< " + text(aim);
+        return isCount() ? (target == 0 ? "0" : "≤ " + format(target)) : "< " + format(target);
     }
 
-    boolean isMet(double ours) {
-        return isCount() ? ours <= aim : ours < aim;
+    boolean isMet(double result) {
+        return isCount() ? result <= target : result < target;
     }
 
-    static String text(double value) {
+    static String format(double value) {
         int decimals = value == Math.rint(value) || value >= 100 ? 0 : value >= 10 ? 1 : 2;
         return String.format(Locale.ROOT, "%,." + decimals + "f", value);
     }
