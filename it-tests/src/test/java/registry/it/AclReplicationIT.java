@@ -79,7 +79,8 @@ final class AclReplicationIT {
                     .ignoreExceptions()
                     .until(() -> send(secondary, APP, "PUT", "/v1/kv/a", "x").status() == 200);
             assertThat(cli(secondary, "acl", "replication"))
-                    .containsPattern("Copied from dc1, complete \\d\\d? s ago");
+                    .containsPattern(
+                            "Replicating from dc1. The last successful sync was \\d\\d? s ago");
             Response written =
                     send(secondary, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);

@@ -41,11 +41,12 @@ final class ClusterIdentityIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /**
-     * How long a client's servers must be unreachable before the client may adopt another cluster.
+     * The time for which a client's servers must be unreachable before the client may adopt another
+     * cluster.
      */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
-    /** How long a test verifies that a condition keeps holding. */
+    /** The period during which a test verifies that a condition keeps holding. */
     private static final Duration OBSERVATION_PERIOD = ADOPTION_DELAY.multipliedBy(2);
 
     private static final int STATUS_CRITICAL = 2;

@@ -33,7 +33,7 @@ final class DatacenterFaultsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(100);
 
-    /** How long the WAN traffic of idle servers is measured. */
+    /** The period over which the WAN traffic of idle servers is measured. */
     private static final Duration IDLE_MEASUREMENT_PERIOD = Duration.ofSeconds(60);
 
     private static final String REMOTE_KEY_PATH = "/v1/kv/a?dc=dc2";

@@ -138,7 +138,7 @@ final class LongRunIT {
                                                         .toList()),
                                         frontendPort));
         Process registryHaproxy =
-                Launcher.startRegistryHaproxy(configFile, tempDir.resolve("companion.log"));
+                Launcher.startRegistryHaproxy(configFile, tempDir.resolve("registry-haproxy.log"));
         var client = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null);
         Awaitility.await()
                 .atMost(Duration.ofMinutes(1))

@@ -21,8 +21,8 @@ import registry.it.haproxy.EchoClient.StreamRefusedException;
  */
 final class TrafficAudit {
     /**
-     * How long an instance may still receive traffic after its removal, to allow for an overloaded
-     * host.
+     * The time for which an instance may still receive traffic after its removal, to allow for an
+     * overloaded host.
      */
     private static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
 
