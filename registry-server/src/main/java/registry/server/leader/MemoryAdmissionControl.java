@@ -28,8 +28,9 @@ import registry.server.state.Tx;
  * server. Each table declares its {@link MemoryAccounting}.
  *
  * <ol>
- *   <li>When the smallest heap is five eighths full, application data (keys and sessions) may grow
- *       only within a small allowance. The next eighth is reserved for the catalog.
+ *   <li>When the smallest heap is five eighths full, application data (keys, sessions and prepared
+ *       queries) may grow only within a small allowance. The next eighth is reserved for the
+ *       catalog.
  *   <li>When a heap is three quarters full, limited tables get no new rows, and their existing rows
  *       may grow only within a second allowance.
  * </ol>

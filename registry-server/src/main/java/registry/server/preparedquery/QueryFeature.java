@@ -1,6 +1,8 @@
 package registry.server.preparedquery;
 
 import java.util.List;
+import registry.api.PreparedQuery;
+import registry.api.json.Json;
 import registry.server.feature.CommandType;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
@@ -14,9 +16,12 @@ public final class QueryFeature implements Feature {
     @Override
     public List<TableSpec<?>> tables() {
         // Any caller may execute a query. The endpoint decides who may read its definition.
+        // Queries are application data, because a nameless query requires only session:write.
         return List.of(
                 TableSpec.filtered(
-                        QueryTable.QUERIES, (_, _) -> true, MemoryAccounting.untilFull()));
+                        QueryTable.QUERIES,
+                        (_, _) -> true,
+                        MemoryAccounting.applicationData(QueryFeature::estimateBytes)));
     }
 
     @Override
@@ -37,5 +42,9 @@ public final class QueryFeature implements Feature {
                                         server.requestProposer(),
                                         server.consensus(),
                                         server.config().datacenter())));
+    }
+
+    private static long estimateBytes(PreparedQuery query) {
+        return MemoryAccounting.ROW_OVERHEAD_BYTES + Json.write(query).length;
     }
 }

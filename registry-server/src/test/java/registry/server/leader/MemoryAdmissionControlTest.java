@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
+import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
@@ -21,6 +22,7 @@ import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
+import registry.server.preparedquery.QueryOp;
 import registry.server.raft.LocalConsensus;
 import registry.server.session.SessionOp;
 import registry.server.snapshot.ArchiveInfo;
@@ -190,5 +192,26 @@ class MemoryAdmissionControlTest {
                 "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         live = 20 * MB;
         assertThat(limit.propose(new RestoreOp.Commit("r", 1))).isEqualTo(true);
+    }
+
+    @Test
+    void preparedQueriesCannotUseMemoryReservedForRegistrations() {
+        live = 26 * MB;
+        limit.propose(namelessQuery("first", 700_000));
+
+        assertRejected(namelessQuery("second", 700_000), "\"n1\"");
+        limit.propose(service("web2", "passing", ""));
+
+        limit.propose(new QueryOp.Delete("first"));
+        limit.propose(namelessQuery("second", 700_000));
+    }
+
+    private static Op<?> namelessQuery(String id, int bytes) {
+        String json =
+                """
+                {"ID": "%s", "Name": "", "Session": "%s", "Service": {"Service": "web", "Tags": ["%s"]}}
+                """
+                        .formatted(id, SESSION, "x".repeat(bytes));
+        return new QueryOp.Create(Json.read(json.getBytes(UTF_8), PreparedQuery.class));
     }
 }
