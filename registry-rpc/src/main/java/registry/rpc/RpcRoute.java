@@ -81,7 +81,8 @@ public interface RpcRoute {
     default boolean accepts(String param) {
         return params().contains(param)
                 || param.equals(ServerRequest.DATACENTER_PARAM)
-                || param.equals(ServerRequest.PRETTY_PARAM);
+                || param.equals(ServerRequest.PRETTY_PARAM)
+                || param.equals(IgnoredParams.PARAM);
     }
 
     /** A lookup of routes by the names in incoming requests. */

@@ -10,6 +10,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.rpc.Consistency;
+import registry.rpc.IgnoredParams;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.kv.KvEndpoint;
 import registry.server.operator.OperatorEndpoint;
@@ -62,5 +64,54 @@ class ServerRoutesTest {
         assertThat(test.server.tryQuery(query)).isNull();
         assertThatThrownBy(() -> test.server.call(query))
                 .hasMessage(ApiException.noLeader().getMessage());
+    }
+
+    @Test
+    void rejectsWriteIfOlderAgentIgnoredDeclaredParameter() throws InterruptedException {
+        assertThatThrownBy(() -> test.server.call(putIgnoring("harmless,cas")))
+                .isInstanceOf(ApiException.class)
+                .hasMessageContaining("too old to support the parameter \"cas\" of PUT /v1/kv/");
+        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found()).isFalse();
+    }
+
+    @Test
+    void appliesWriteIfAgentIgnoredOnlyUnknownParameters() throws InterruptedException {
+        test.server.call(putIgnoring("harmless,stale"));
+
+        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found()).isTrue();
+    }
+
+    @Test
+    void conflictingFlagsErrorOmitsIgnoredParameters() {
+        var params =
+                Map.of(
+                        "cas",
+                        List.of("1"),
+                        "acquire",
+                        List.of("s"),
+                        IgnoredParams.PARAM,
+                        List.of("x"));
+
+        assertThatThrownBy(() -> test.server.call(ServerRequest.of(KvEndpoint.PUT, "key", params)))
+                .hasMessageEndingWith("Conflicting flags: acquire=s&cas=1");
+    }
+
+    private static ServerRequest putIgnoring(String names) {
+        return ServerRequest.of(KvEndpoint.PUT, "key", Map.of(IgnoredParams.PARAM, List.of(names)));
+    }
+
+    @Test
+    void olderAgentCanReportEveryUrlParameterOfWrites() {
+        var olderRoute = new RpcRoute.Unknown("PUT /v1/older", RpcRoute.Kind.WRITE);
+        List<String> params =
+                ServerRoutes.all().stream()
+                        .filter(route -> route.isPublic() && route.kind() == RpcRoute.Kind.WRITE)
+                        .flatMap(route -> route.params().stream())
+                        .filter(param -> !param.startsWith("_") && !olderRoute.accepts(param))
+                        .toList();
+
+        assertThat(IgnoredParams.encode(olderRoute, params))
+                .contains("cas")
+                .isEqualTo(String.join(",", params));
     }
 }

@@ -1,5 +1,6 @@
 package registry.agent.http;
 
+import registry.rpc.IgnoredParams;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayInputStream;
@@ -237,5 +238,15 @@ class DispatcherTest {
                     throw new OutOfMemoryError("unable to create native thread");
                 };
         assertThat(api.send("GET", "/v1/catalog/nodes").status()).isEqualTo(500);
+    }
+
+    @Test
+    void forwardsOnlyNamesOfUndeclaredWriteParameters() throws IOException {
+        String query = "?flags=1&newer=10m&newer=5m&other&token=&_ignored=cas&" + "x".repeat(33);
+        assertThat(api.send("PUT", "/v1/kv/k" + query, new byte[] {1}).status()).isEqualTo(200);
+
+        assertThat(api.servers.writes.getLast().params())
+                .isEqualTo(
+                        Map.of("flags", List.of("1"), IgnoredParams.PARAM, List.of("newer,other")));
     }
 }

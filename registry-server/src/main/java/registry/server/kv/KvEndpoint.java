@@ -2,6 +2,7 @@ package registry.server.kv;
 
 import java.util.Collection;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -13,6 +14,7 @@ import registry.api.KvWrite.Verb;
 import registry.common.client.UrlQuery;
 import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
+import registry.rpc.IgnoredParams;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.rpc.acl.AccessLevel;
@@ -126,7 +128,9 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     private static void rejectConflictingFlags(ServerRequest request, String... exclusive) {
         if (Stream.of(exclusive).filter(request::has).count() > 1) {
             var query = new UrlQuery();
-            request.params().forEach((name, values) -> query.add(name, values.getFirst()));
+            var params = new TreeMap<>(request.params());
+            params.remove(IgnoredParams.PARAM);
+            params.forEach((name, values) -> query.add(name, values.getFirst()));
             throw ApiException.badRequest(
                     "Conflicting flags: " + query.encoded().replaceFirst("[?]", ""));
         }

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
+import registry.rpc.IgnoredParams;
 import registry.rpc.RequestLimits;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
@@ -107,6 +108,7 @@ public final class EndpointRegistry {
         }
         if (request.isWrite()) {
             rejectUnknownParams(request);
+            rejectParamsIgnoredByAgent(request);
         }
         return binding;
     }
@@ -120,6 +122,17 @@ public final class EndpointRegistry {
             if (!request.route().accepts(param)) {
                 throw ApiException.badRequest(
                         "The leader does not support the parameter \"%s\" of %s: upgrade all servers first",
+                        param, request.route().name());
+            }
+        }
+    }
+
+    /** Rejects a write from which an older agent has dropped a parameter that this server knows. */
+    private static void rejectParamsIgnoredByAgent(ServerRequest request) {
+        for (String param : IgnoredParams.of(request)) {
+            if (request.route().params().contains(param)) {
+                throw ApiException.badRequest(
+                        "The agent that received this request is too old to support the parameter \"%s\" of %s: upgrade that agent first",
                         param, request.route().name());
             }
         }

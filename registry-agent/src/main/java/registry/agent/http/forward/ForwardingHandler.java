@@ -21,6 +21,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.Credential;
 import registry.rpc.Header;
+import registry.rpc.IgnoredParams;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -86,6 +87,12 @@ final class ForwardingHandler {
         }
         if (request.pretty()) {
             params.put(ServerRequest.PRETTY_PARAM, List.of(""));
+        }
+        if (route.kind() == RpcRoute.Kind.WRITE) {
+            String ignored = IgnoredParams.encode(route, request.query().without("token").names());
+            if (!ignored.isEmpty()) {
+                params.put(IgnoredParams.PARAM, List.of(ignored));
+            }
         }
         return params;
     }

@@ -1,8 +1,10 @@
 package registry.agent.http.route;
 
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
@@ -84,6 +86,15 @@ public final class QueryString {
             }
         }
         return List.copyOf(values);
+    }
+
+    /** Returns the distinct parameter names in the order of their first occurrence. */
+    public Set<String> names() {
+        var names = new LinkedHashSet<String>();
+        for (int index = 0; index < pairs.size(); index += 2) {
+            names.add(pairs.get(index));
+        }
+        return names;
     }
 
     /** Returns the values of those of the given parameters that are present. */

@@ -1,0 +1,43 @@
+package registry.rpc;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * The names of the URL parameters that an agent has dropped from a write because its version of the
+ * route does not declare them.
+ *
+ * <p>Like Consul, the agent ignores unknown parameters. It cannot tell a harmless parameter from
+ * one that a newer version has introduced, so it reports the names to the leader. The leader
+ * rejects the write if its own version of the route declares one of them.
+ */
+public final class IgnoredParams {
+    /** The RPC parameter that carries the names, separated by commas. Every route accepts it. */
+    public static final String PARAM = "_ignored";
+
+    /**
+     * The form of every URL parameter of a write route. Other names are not reported. Together with
+     * the limit of 1,000 parameters in a URL, this bounds the size of the list.
+     */
+    private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
+
+    private IgnoredParams() {}
+
+    /**
+     * Returns the value of {@link #PARAM} for a URL with the given parameter names, or an empty
+     * string if there is nothing to report.
+     */
+    public static String encode(RpcRoute route, Collection<String> urlParams) {
+        return urlParams.stream()
+                .filter(name -> !route.accepts(name) && NAME.matcher(name).matches())
+                .collect(Collectors.joining(","));
+    }
+
+    /** Returns the names that the agent has reported in a request. */
+    public static List<String> of(ServerRequest request) {
+        String names = request.first(PARAM);
+        return names.isEmpty() ? List.of() : List.of(names.split(","));
+    }
+}
