@@ -29,6 +29,7 @@ import registry.server.state.StateCodec;
 import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
+import registry.server.state.UndeclaredFeatureLevelException;
 
 /**
  * The Raft state machine. It applies commands in log order, without a clock or random numbers, so
@@ -107,6 +108,9 @@ public final class Fsm implements StateMachine {
             result = applyCommand(tx, command);
         } catch (UnknownFieldException e) {
             throw haltAtUnreadable(index, String.valueOf(e.getMessage()));
+        } catch (UndeclaredFeatureLevelException e) {
+            throw halt(
+                    "command " + index + " cannot be applied because of a bug: " + e.getMessage());
         }
         if (tx.featureLevel() > Features.SUPPORTED_LEVEL) {
             throw haltAsTooOld(tx.featureLevel());
@@ -160,7 +164,8 @@ public final class Fsm implements StateMachine {
         } catch (ApiException rejection) {
             tx.undo();
             return rejection;
-        } catch (UnknownFieldException e) {
+        } catch (UnknownFieldException | UndeclaredFeatureLevelException e) {
+            // Servers of other versions may apply this command, so it must not be undone.
             throw e;
         } catch (RuntimeException e) {
             tx.undo();

@@ -124,8 +124,9 @@ public final class Tx implements StateView {
     /**
      * Inserts a row, or replaces the row with the same key.
      *
-     * @throws IllegalStateException if no feature declares the table, or if the table or the row
-     *     needs a higher feature level than the state has
+     * @throws IllegalStateException if no feature declares the table
+     * @throws UndeclaredFeatureLevelException if the table or the row needs a higher feature level
+     *     than the state has
      */
     public <R> void put(TableDef<R> def, R row) {
         if (schema != null) {
@@ -146,9 +147,7 @@ public final class Tx implements StateView {
         if (featureLevel < declared.featureLevel()) {
             int needed = Math.max(def.featureLevel(), FeatureLevels.usedBy(row));
             if (needed > featureLevel) {
-                throw new IllegalStateException(
-                        "a row of table \"%s\" needs feature level %d: declare that level on the command"
-                                .formatted(def.name(), needed));
+                throw new UndeclaredFeatureLevelException(def.name(), needed);
             }
         }
     }

@@ -238,4 +238,18 @@ class FsmTest {
         assertThatThrownBy(() -> Fsm.after(State.empty(), 1, 0, write))
                 .hasMessageContaining("table \"forgotten\" is not declared");
     }
+
+    @Test
+    void rowAboveFeatureLevelOfStateStopsTheServer() {
+        // Every row needs at least the base level, so any write exceeds the level of this state.
+        store.replace(State.empty().withFeatureLevel(FeatureLevels.BASE - 1));
+        byte[] command = CommandCodec.encode(set("a"), 0, 0);
+
+        assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
+        assertThat(halted)
+                .singleElement()
+                .asString()
+                .contains("command 7 cannot be applied", "needs feature level 1");
+        assertThat(store.current().index()).isZero();
+    }
 }
