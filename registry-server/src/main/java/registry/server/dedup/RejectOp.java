@@ -8,6 +8,8 @@ import registry.server.state.Tx;
 /**
  * A command that records that an endpoint rejected a retried write before it reached the Raft log.
  * An earlier attempt that arrives later then gets the same rejection instead of being applied.
+ *
+ * <p>This command bypasses the feature level gate, so it must never need more than the base level.
  */
 public record RejectOp(ApiException.Kind kind, String text) implements Op<Boolean> {
     private static final int MAX_TEXT_CHARS = 1_024;

@@ -1,5 +1,10 @@
 package registry.server.fsm;
 
+import registry.api.ApiException;
+import registry.server.state.State;
+import registry.server.state.FeatureLevels;
+import registry.server.feature.CommandType;
+import registry.server.dedup.RejectOp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Arrays;
@@ -62,5 +67,19 @@ class CommandCodecTest {
                         0);
         unknown[18 + 1 + 1 + 20] = 77;
         assertThat(CommandCodec.unreadable(unknown)).contains("unknown command type 77");
+    }
+
+    /** {@code RetryFence} proposes this command without passing the feature level gate. */
+    @Test
+    void rejectOpNeedsOnlyBaseFeatureLevel() {
+        assertThat(Features.commands())
+                .filteredOn(type -> type.opClass().equals(RejectOp.class))
+                .extracting(CommandType::featureLevel)
+                .containsExactly(FeatureLevels.BASE);
+        assertThat(FeatureLevels.declaredBy(RejectOp.class))
+                .as("level of RejectOp's fields; map a newer error kind to a base kind before logging it")
+                .isEqualTo(FeatureLevels.BASE);
+        assertThat(RejectOp.of(ApiException.badRequest("invalid")).featureLevelIn(State.empty()))
+                .isEqualTo(FeatureLevels.BASE);
     }
 }
