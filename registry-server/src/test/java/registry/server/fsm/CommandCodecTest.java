@@ -1,22 +1,27 @@
 package registry.server.fsm;
 
-import registry.api.ApiException;
-import registry.server.state.State;
-import registry.server.state.FeatureLevels;
-import registry.server.feature.CommandType;
-import registry.server.dedup.RejectOp;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.rpc.RequestId;
 import registry.server.dedup.DedupOp;
+import registry.server.dedup.RejectOp;
+import registry.server.feature.CommandType;
 import registry.server.kv.KvOp;
+import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
 import registry.server.state.ResultType;
+import registry.server.state.State;
 
 class CommandCodecTest {
     private static KvOp.Write write(KvWrite.Verb verb, byte[] value, String session) {
@@ -77,9 +82,21 @@ class CommandCodecTest {
                 .extracting(CommandType::featureLevel)
                 .containsExactly(FeatureLevels.BASE);
         assertThat(FeatureLevels.declaredBy(RejectOp.class))
-                .as("level of RejectOp's fields; map a newer error kind to a base kind before logging it")
+                .as(
+                        "level of RejectOp's fields; map a newer error kind to a base kind before logging it")
                 .isEqualTo(FeatureLevels.BASE);
         assertThat(RejectOp.of(ApiException.badRequest("invalid")).featureLevelIn(State.empty()))
                 .isEqualTo(FeatureLevels.BASE);
+    }
+
+    @Test
+    void commandCodeOfDocumentedExampleIsUnused() throws IOException {
+        String page = Files.readString(Path.of("../docs/internals/adding-a-feature.md"));
+        Matcher example = Pattern.compile("CommandType\\.of\\((\\d+),").matcher(page);
+
+        assertThat(example.find()).isTrue();
+        assertThat(Features.commands())
+                .extracting(CommandType::code)
+                .doesNotContain(Integer.parseInt(example.group(1)));
     }
 }
