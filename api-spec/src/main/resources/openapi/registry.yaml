@@ -4174,7 +4174,7 @@ components:
         Node: {type: string}
         CheckID:
           type: string
-          description: ID of the check. Empty if a service instance was registered or deregistered, and `_leader_election` if `Node` was elected leader.
+          description: ID of the check. Empty if a service instance was registered or deregistered, and `_leader_election` if `Node` was elected leader. No check can be registered with that ID.
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}

@@ -28,7 +28,18 @@ public record HealthChange(
     /** The {@code checkId} of an entry that records the election of {@code node} as Raft leader. */
     public static final String LEADER_ELECTION = "_leader_election";
 
+    /** The error for an attempt to register a check with the ID {@link #LEADER_ELECTION}. */
+    public static final String RESERVED_ID_ERROR =
+            "Check ID \""
+                    + LEADER_ELECTION
+                    + "\" is reserved for the health history: use another ID";
+
     private static final int MAX_OUTPUT_LENGTH = 256;
+
+    /** Returns whether no check may be registered with this ID. Check IDs are case-insensitive. */
+    public static boolean isReservedId(String checkId) {
+        return checkId.equalsIgnoreCase(LEADER_ELECTION);
+    }
 
     /**
      * Returns the part of a check's output that the history keeps: the first line, truncated to 256

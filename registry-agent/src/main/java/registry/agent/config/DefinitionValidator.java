@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
+import registry.api.HealthChange;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.common.net.IpAddresses;
@@ -15,9 +16,9 @@ import registry.server.rpc.FieldLimits;
 
 /**
  * Validates service and check definitions from files, flags and API requests. The order of the
- * rules and the messages are those of Consul's API; the limits on length and number are additions.
- * Each method returns the message of the first violated rule, or an empty result if the definition
- * is valid.
+ * rules and the messages are those of Consul's API; the limits on length and number and the
+ * reserved check ID are additions. Each method returns the message of the first violated rule, or
+ * an empty result if the definition is valid.
  */
 public final class DefinitionValidator {
     /** The maximum number of checks of one service. */
@@ -83,13 +84,17 @@ public final class DefinitionValidator {
     public static Optional<String> validateStandaloneCheck(CheckDefinition check) {
         return firstViolation(
                         rule(check.name().isEmpty(), "Missing check name"),
-                        rule(!isInitialStatus(check.status()), "Bad check status"))
+                        rule(!isInitialStatus(check.status()), "Bad check status"),
+                        // The ID of a standalone check defaults to its name.
+                        rule(
+                                check.id().isEmpty() && HealthChange.isReservedId(check.name()),
+                                HealthChange.RESERVED_ID_ERROR))
                 .or(() -> validateCheck(check));
     }
 
     /**
-     * Validates that the type of a check matches its interval and TTL, and that its name and ID are
-     * not too long.
+     * Validates that the type of a check matches its interval and TTL, that its name and ID are not
+     * too long, and that its ID is not reserved.
      */
     private static Optional<String> validateCheck(CheckDefinition check) {
         boolean probed =
@@ -102,6 +107,7 @@ public final class DefinitionValidator {
                                 Math.max(check.name().length(), check.id().length())
                                         > MAX_NAME_LENGTH,
                                 "Check name and ID are limited to 255 characters"),
+                        rule(HealthChange.isReservedId(check.id()), HealthChange.RESERVED_ID_ERROR),
                         rule(
                                 check.hasInterval() && hasTtl,
                                 "Interval and TTL cannot both be specified"),

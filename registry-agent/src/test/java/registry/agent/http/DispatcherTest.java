@@ -1,6 +1,5 @@
 package registry.agent.http;
 
-import registry.rpc.IgnoredParams;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayInputStream;
@@ -17,6 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.net.PercentEncoding;
+import registry.rpc.IgnoredParams;
 
 /**
  * Tests the middleware behavior that applies to every request. The expected responses were recorded
@@ -248,5 +248,24 @@ class DispatcherTest {
         assertThat(api.servers.writes.getLast().params())
                 .isEqualTo(
                         Map.of("flags", List.of("1"), IgnoredParams.PARAM, List.of("newer,other")));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "check | {\"ID\": \"_Leader_Election\", \"Name\": \"x\", \"TTL\": \"1m\"}",
+                "check | {\"Name\": \"_leader_election\", \"TTL\": \"1m\"}",
+                "service | {\"Name\": \"web\", \"Check\": {\"CheckID\": \"_leader_election\", \"TTL\": \"1m\"}}"
+            })
+    void rejectsRegistrationOfCheckWithElectionId(String kind, String json) throws IOException {
+        var response =
+                api.send(
+                        "PUT",
+                        "/v1/agent/" + kind + "/register",
+                        json.getBytes(StandardCharsets.UTF_8));
+
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.text()).contains("is reserved");
     }
 }

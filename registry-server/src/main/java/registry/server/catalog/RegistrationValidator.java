@@ -8,6 +8,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.HealthCheckDefinition;
 import registry.api.Node;
@@ -121,6 +122,9 @@ public record RegistrationValidator(
         String id = c.checkId().isEmpty() ? c.name() : c.checkId();
         if (id.isEmpty()) {
             throw ApiException.rejected("failed inserting check: Must provide a check ID or name");
+        }
+        if (HealthChange.isReservedId(id)) {
+            throw ApiException.badRequest(HealthChange.RESERVED_ID_ERROR);
         }
         return c.with(check -> {
             check.node = node;

@@ -151,4 +151,17 @@ class HealthHistoryTest {
                 .filteredOn(change -> change.contains("disk"))
                 .containsExactly("former/disk >critical full", "current/disk >critical full");
     }
+
+    @Test
+    void rejectsRegistrationOfCheckWithElectionId() {
+        for (String check :
+                List.of(
+                        "{\"CheckID\":\"_Leader_Election\",\"Name\":\"x\"}",
+                        "{\"Name\":\"_leader_election\"}")) {
+            String json = "{\"Node\":\"n1\",\"Address\":\"a\",\"Checks\":[" + check + "]}";
+            assertThatThrownBy(() -> test.register(json)).hasMessageContaining("is reserved");
+            assertThatThrownBy(() -> test.registerAsAgent(json))
+                    .hasMessageContaining("is reserved");
+        }
+    }
 }

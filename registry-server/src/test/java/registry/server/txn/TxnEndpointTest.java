@@ -192,4 +192,12 @@ class TxnEndpointTest {
         assertThatThrownBy(() -> apply(ops)).hasMessageContaining("at most 1 MB");
         assertThat(apply(ops[0], ops[1]).results()).hasSize(11);
     }
+
+    @Test
+    void rejectsCheckWithElectionId() {
+        test.register("{\"Node\":\"n1\",\"Address\":\"a\"}");
+        String set = "{'Check':{'Verb':'set','Check':{'Node':'n1','CheckID':'_leader_election'}}}";
+
+        assertThat(reasons(apply(set))).singleElement().asString().contains("is reserved");
+    }
 }
