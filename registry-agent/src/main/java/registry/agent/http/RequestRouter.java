@@ -11,6 +11,7 @@ import registry.agent.http.RouteMatch.Immediate;
 import registry.agent.http.route.AclCache;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
+import registry.agent.http.route.RequestTokenParser;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
 import registry.agent.http.route.UrlCodec;
@@ -127,7 +128,7 @@ final class RequestRouter {
     private static String sentToken(RequestInfo info) {
         try {
             QueryString query = QueryString.parse(info.query);
-            return query == null ? "" : AclCache.requestSecret(query, info.headers);
+            return query == null ? "" : RequestTokenParser.parse(query, info.headers);
         } catch (ApiException tooManyParameters) {
             return "";
         }

@@ -13,8 +13,6 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
 import registry.agent.check.CheckResult;
@@ -39,10 +37,7 @@ import registry.rpc.ServerClient;
  * or checks block until {@link #load} has completed. This class is thread-safe.
  */
 public final class LocalState implements AutoCloseable {
-    private static final Logger log = LoggerFactory.getLogger(LocalState.class);
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
-    private static final Duration REAP_INTERVAL = Duration.ofSeconds(30);
-    private static final Duration MIN_REAP_AFTER = Duration.ofMinutes(1);
 
     /**
      * The origin of a definition. At startup and on reload, a definition from a file replaces an
@@ -56,12 +51,12 @@ public final class LocalState implements AutoCloseable {
     private final AgentConfig config;
     private final LocalStore store;
     private final ServerClient serverClient;
-    private final Timers timers;
     private final LocalTables localTables;
     private final CheckScheduler scheduler;
     private final CatalogSync catalogSync;
     private final LocalChecks localChecks;
     private final DefinitionLoader loader;
+    private final CriticalServiceReaper reaper;
 
     /** The latch that blocks callers until all stored services and checks are loaded. */
     private final CountDownLatch loaded = new CountDownLatch(1);
@@ -87,7 +82,6 @@ public final class LocalState implements AutoCloseable {
         this.config = config;
         this.store = store;
         this.serverClient = serverClient;
-        this.timers = timers;
         this.localTables = new LocalTables(node, serviceToken);
         this.scheduler =
                 new CheckScheduler(
@@ -109,6 +103,7 @@ public final class LocalState implements AutoCloseable {
                         random);
         this.loader =
                 new DefinitionLoader(config.checks(), localTables, store, localChecks, timers);
+        this.reaper = new CriticalServiceReaper(localTables, timers, this::removeService);
     }
 
     /**
@@ -137,41 +132,8 @@ public final class LocalState implements AutoCloseable {
      * Starts anti-entropy and the deregistration of critical services. Must be called at most once.
      */
     public void startSync() {
-        scheduleReap();
+        reaper.start();
         catalogSync.start(localChecks::restoreFailures);
-    }
-
-    /** Schedules {@link #reap} to run periodically, starting one interval from now. */
-    private void scheduleReap() {
-        timers.after(
-                REAP_INTERVAL,
-                () -> {
-                    Thread.ofVirtual().name("reaper").start(this::reap);
-                    scheduleReap();
-                });
-    }
-
-    /**
-     * Deregisters services that have been critical for longer than {@code
-     * deregister_critical_service_after}.
-     */
-    private void reap() {
-        for (LocalCheck check : localTables.allChecks()) {
-            String service = check.definition.serviceId();
-            Duration after = check.definition.deregisterCriticalServiceAfter();
-            if (after == null || !after.isPositive() || service.isEmpty()) {
-                continue;
-            }
-            Duration limit = after.compareTo(MIN_REAP_AFTER) < 0 ? MIN_REAP_AFTER : after;
-            if (localTables.withLock(() -> check.criticalNanos(timers.nanos())) > limit.toNanos()
-                    && removeService(service)) {
-                log.info(
-                        "deregistered service with critical health: service={} check={} after={}",
-                        service,
-                        check.id(),
-                        limit);
-            }
-        }
     }
 
     /**

@@ -5,7 +5,7 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
-import registry.server.kv.KvChanges;
+import registry.server.kv.KvWriteExecutor;
 import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionRow;
 import registry.server.session.SessionTable;
@@ -47,7 +47,7 @@ final class CascadingDeletes {
         // Read the deletions again, because the loops above may have invalidated sessions.
         for (Tx.Change<?> deletion : List.copyOf(tx.deletions())) {
             if (deletion.row() instanceof SessionRow invalidated) {
-                new KvChanges(tx).releaseLocks(invalidated.session());
+                new KvWriteExecutor(tx).releaseLocks(invalidated.session());
                 QueryTable.deleteForSession(tx, invalidated.session().id());
             }
         }

@@ -13,7 +13,7 @@ public sealed interface KvOp<R> extends Op<R> {
     record Write(KvWrite write) implements KvOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
-            return new KvChanges(tx).write(write);
+            return new KvWriteExecutor(tx).write(write);
         }
     }
 
@@ -27,7 +27,7 @@ public sealed interface KvOp<R> extends Op<R> {
     record StartLockDelays(long index, long time) implements KvOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
-            return new KvChanges(tx).startLockDelays(index, time);
+            return new KvWriteExecutor(tx).startLockDelays(index, time);
         }
     }
 
@@ -38,7 +38,7 @@ public sealed interface KvOp<R> extends Op<R> {
     record Reap(long ttlMillis) implements KvOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
-            return new KvChanges(tx).reap(ttlMillis);
+            return new KvWriteExecutor(tx).reap(ttlMillis);
         }
     }
 }

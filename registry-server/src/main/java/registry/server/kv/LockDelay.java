@@ -7,7 +7,7 @@ import registry.server.state.Deterministic;
  * It gives the previous holder time to notice the loss of the lock.
  *
  * <p>The period must start when the release becomes visible. On a slow disk that is long after the
- * timestamp of the releasing command. {@link KvChanges#releaseLocks} therefore creates a
+ * timestamp of the releasing command. {@link KvWriteExecutor#releaseLocks} therefore creates a
  * <em>pending</em> delay, which does not expire, and {@link KvOp.StartLockDelays} starts it.
  *
  * @param until the end of the delay as {@link registry.server.state.State#time}; a lower bound

@@ -22,8 +22,8 @@ import registry.api.TxnResult.Failure;
 import registry.api.TxnResult.Row;
 import registry.server.catalog.CatalogChanges;
 import registry.server.catalog.CatalogTable;
-import registry.server.kv.KvChanges;
 import registry.server.kv.KvTable;
+import registry.server.kv.KvWriteExecutor;
 import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.Tx;
@@ -261,7 +261,7 @@ final class TxnExecutor {
 
     private boolean apply(Txn.Kv op, Verb verb) {
         String session = op.session().isEmpty() ? null : op.session();
-        return new KvChanges(tx)
+        return new KvWriteExecutor(tx)
                 .write(new KvWrite(verb, op.key(), op.value(), op.flags(), op.index(), session));
     }
 

@@ -45,8 +45,6 @@ import registry.server.acl.AclEndpoint;
  * thread-safe.
  */
 public final class AclCache {
-    private static final String BEARER = "Bearer ";
-
     /**
      * The wait time of a refresh query. A change of the default policy does not wake the query, so
      * it is detected only after this time.
@@ -177,32 +175,10 @@ public final class AclCache {
      * bearer tokens that must not cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
-        String secret = requestSecret(query, headers);
+        String secret = RequestTokenParser.parse(query, headers);
         return secret.isEmpty()
                 ? agentTokens.secret(AgentTokenType.DEFAULT)
                 : Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH);
-    }
-
-    /**
-     * Returns the secret from the {@code token} parameter, the {@code X-Consul-Token} header or the
-     * bearer token, in that order, or an empty string.
-     */
-    public static String requestSecret(QueryString query, UnaryOperator<@Nullable String> headers) {
-        String secret = query.first("token");
-        if (secret.isEmpty()) {
-            secret = orEmpty(headers.apply("X-Consul-Token"));
-        }
-        if (!secret.isEmpty()) {
-            return secret;
-        }
-        String credentials = orEmpty(headers.apply("Authorization"));
-        return credentials.regionMatches(true, 0, BEARER, 0, BEARER.length())
-                ? credentials.substring(BEARER.length()).strip()
-                : "";
-    }
-
-    private static String orEmpty(@Nullable String text) {
-        return text == null ? "" : text;
     }
 
     /** Returns whether {@link #authorizer} can be called without loading the token first. */

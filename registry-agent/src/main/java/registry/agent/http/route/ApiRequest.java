@@ -82,7 +82,7 @@ public record ApiRequest(
 
     /** Returns the secret sent with the request, without the default token, or an empty string. */
     public String sentToken() {
-        return AclCache.requestSecret(query, headers);
+        return RequestTokenParser.parse(query, headers);
     }
 
     /**

@@ -13,9 +13,12 @@ import registry.server.session.SessionTable;
 import registry.server.state.Deterministic;
 import registry.server.state.Tx;
 
-/** The changes that one command makes to KV pairs, locks and tombstones, and to their indexes. */
+/**
+ * The executor of KV writes: set, check-and-set, delete, and lock acquisition and release. It also
+ * maintains tombstones, lock-delays and indexes.
+ */
 @Deterministic
-public record KvChanges(Tx tx) {
+public record KvWriteExecutor(Tx tx) {
     private static final long MAX_LOCK_DELAY_MILLIS = 60_000;
     private static final long NANOS_PER_MILLI = 1_000_000;
 

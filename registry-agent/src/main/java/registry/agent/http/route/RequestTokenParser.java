@@ -1,0 +1,33 @@
+package registry.agent.http.route;
+
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** The parser of the ACL token in the URL parameters and headers of an HTTP request. */
+public final class RequestTokenParser {
+    private static final String BEARER = "Bearer ";
+
+    private RequestTokenParser() {}
+
+    /**
+     * Returns the secret from the {@code token} parameter, the {@code X-Consul-Token} header or the
+     * bearer token, in that order, or an empty string.
+     */
+    public static String parse(QueryString query, UnaryOperator<@Nullable String> headers) {
+        String secret = query.first("token");
+        if (secret.isEmpty()) {
+            secret = orEmpty(headers.apply("X-Consul-Token"));
+        }
+        if (!secret.isEmpty()) {
+            return secret;
+        }
+        String credentials = orEmpty(headers.apply("Authorization"));
+        return credentials.regionMatches(true, 0, BEARER, 0, BEARER.length())
+                ? credentials.substring(BEARER.length()).strip()
+                : "";
+    }
+
+    private static String orEmpty(@Nullable String text) {
+        return text == null ? "" : text;
+    }
+}
