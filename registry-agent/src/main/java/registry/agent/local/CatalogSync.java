@@ -225,7 +225,7 @@ final class CatalogSync implements AutoCloseable {
                     boolean fullSync = groups.isEmpty();
                     String type = fullSync ? "full" : "partial";
                     log.debug("anti-entropy sync started: type={}", type);
-                    pushAll(fullSync ? beginFullSync() : groups);
+                    pushAll(fullSync ? beginFullSync() : groups, this::push);
                     log.debug("anti-entropy sync completed: type={}", type);
                 } catch (RuntimeException e) {
                     reportFailure(e);
@@ -430,31 +430,37 @@ final class CatalogSync implements AutoCloseable {
      * Pushes the groups concurrently and blocks until all pushes have completed. A group that the
      * servers reject is retried by the next full sync.
      *
-     * @throws ApiException after a transient failure or an internal server error
+     * @throws ApiException the transient failure that stopped the pushes, or else an internal
+     *     server error
      */
-    private void pushAll(Collection<String> groups) {
-        var lastFailure = new AtomicReference<@Nullable ApiException>();
+    static void pushAll(Collection<String> groups, Consumer<String> push) {
+        var failure = new AtomicReference<@Nullable ApiException>();
         var threadFactory = Thread.ofVirtual().name("anti-entropy-push-", 0).factory();
         try (var threads = Executors.newFixedThreadPool(MAX_CONCURRENT_PUSHES, threadFactory)) {
             for (String group : groups) {
                 threads.execute(() -> {
                     try {
-                        // Skip the remaining groups after a failure, unless it is an internal
-                        // error, which may be specific to one group.
-                        ApiException failure = lastFailure.get();
-                        if (failure == null || failure.kind() == ApiException.Kind.INTERNAL) {
-                            push(group);
+                        if (!stopsPushes(failure.get())) {
+                            push.accept(group);
                         }
                     } catch (ApiException e) {
-                        lastFailure.set(e);
+                        failure.updateAndGet(earlier -> stopsPushes(earlier) ? earlier : e);
                     }
                 });
             }
         }
-        ApiException error = lastFailure.get();
+        ApiException error = failure.get();
         if (error != null) {
             throw error;
         }
+    }
+
+    /**
+     * Returns whether the remaining groups are skipped after a failure. An internal error does not
+     * stop the pushes, because it may be specific to one group.
+     */
+    private static boolean stopsPushes(@Nullable ApiException failure) {
+        return failure != null && failure.kind() != ApiException.Kind.INTERNAL;
     }
 
     private boolean isOutOfSync(String group, SyncEntry desired) {
