@@ -224,13 +224,14 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * unless the rejection is for an oversized response.
      */
     private ApiException rejectionError(PeerConnection.RequestRejectedException rejection) {
-        String text = String.valueOf(rejection.getMessage());
-        return text.equals("busy") || text.startsWith("no room")
+        return rejection.isOverloaded()
                 ? new ApiException(
                         ApiException.Kind.OVERLOADED,
                         "server " + address + " is busy, try again later")
                 : new ApiException(
-                        ApiException.Kind.INTERNAL, "rpc error making call: " + text, rejection);
+                        ApiException.Kind.INTERNAL,
+                        "rpc error making call: " + rejection.getMessage(),
+                        rejection);
     }
 
     /** Cancels a read on the server, or discards the rest of its response. */

@@ -67,8 +67,16 @@ public final class PeerConnection {
     public static final class RequestRejectedException extends IOException {
         private static final long serialVersionUID = 1L;
 
-        RequestRejectedException(String message) {
+        private final boolean overloaded;
+
+        RequestRejectedException(String message, boolean overloaded) {
             super(message);
+            this.overloaded = overloaded;
+        }
+
+        /** Returns whether the peer is busy or the request did not fit in the local send queue. */
+        public boolean isOverloaded() {
+            return overloaded;
         }
     }
 
@@ -159,7 +167,7 @@ public final class PeerConnection {
                 return;
             }
             if (!send(kind, id, type, bytes, 0) && isOpen()) {
-                close(new RequestRejectedException(peer + " is not reading its responses"));
+                close(new RequestRejectedException(peer + " is not reading its responses", false));
             }
             active.decrementAndGet();
             activeBytes.addAndGet(-body.length);
@@ -183,6 +191,9 @@ public final class PeerConnection {
     private static final int MAX_RETAINED_BUFFER_BYTES = 128 << 10;
     private static final int SMALL_BODY_BYTES = 16 << 10;
     private static final int MAX_ACTIVE_REQUESTS = 12_000;
+
+    /** The rejection reason that signals overload to the peer. It is part of the wire format. */
+    private static final String BUSY_REASON = "busy";
 
     /** The factor by which the ping interval is extended while a connection is idle. */
     private static final int IDLE_PING_FACTOR = 16;
@@ -330,7 +341,8 @@ public final class PeerConnection {
             Exception cause = closed.get();
             call.reply.completeExceptionally(
                     cause == null
-                            ? new RequestRejectedException("no room in the send queue for " + peer)
+                            ? new RequestRejectedException(
+                                    "no room in the send queue for " + peer, true)
                             : cause);
         }
         return call.reply;
@@ -457,8 +469,7 @@ public final class PeerConnection {
                 if (kind == REPLY) {
                     call.reply.complete(body);
                 } else {
-                    call.reply.completeExceptionally(
-                            new RequestRejectedException(new String(body, StandardCharsets.UTF_8)));
+                    call.reply.completeExceptionally(decodeRejection(body));
                 }
             }
             default -> throw new ProtocolException("unknown frame kind: " + kind);
@@ -474,11 +485,16 @@ public final class PeerConnection {
         return body;
     }
 
+    private static RequestRejectedException decodeRejection(byte[] body) {
+        String reason = new String(body, StandardCharsets.UTF_8);
+        return new RequestRejectedException(reason, reason.equals(BUSY_REASON));
+    }
+
     private void accept(Request request) {
         boolean tooMany = active.incrementAndGet() > MAX_ACTIVE_REQUESTS;
         boolean tooMuch = activeBytes.addAndGet(request.body.length) > protocol.maxQueueBytes();
         if (tooMany || tooMuch) {
-            request.reject("busy");
+            request.reject(BUSY_REASON);
         } else {
             protocol.handler().request(request);
         }

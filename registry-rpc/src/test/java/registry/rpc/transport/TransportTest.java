@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import java.io.DataInputStream;
@@ -85,6 +86,25 @@ class TransportTest {
                         peerConnection.call((byte) 1, new byte[MAX_FRAME], 5000, 0).get(5, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class);
         assertThat(peerConnection.isOpen()).isTrue();
+    }
+
+    @Test
+    void reportsOverloadOnlyWhenPeerIsBusy() {
+        PeerConnection connection = awaitConnection(dial("server"));
+        assertThat(rejectionOf(connection, 2, 1).isOverloaded()).isFalse();
+
+        // The peer has room for two of these requests.
+        connection.call((byte) 3, new byte[900_000], 60_000, 0);
+        connection.call((byte) 3, new byte[900_000], 60_000, 0);
+        await().atMost(20, SECONDS).until(() -> held.size() == 2);
+
+        assertThat(rejectionOf(connection, 3, 900_000).isOverloaded()).isTrue();
+    }
+
+    private static PeerConnection.RequestRejectedException rejectionOf(
+            PeerConnection connection, int type, int bytes) {
+        var reply = connection.call((byte) type, new byte[bytes], 20_000, 0);
+        return (PeerConnection.RequestRejectedException) catchThrowable(reply::join).getCause();
     }
 
     @Test
