@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.AgentProcess;
 import registry.it.Ports;
@@ -165,7 +167,17 @@ final class PatroniIT {
                 .ignoreExceptions()
                 .until(() ->
                         callPatroni(member, "GET", "/replica?lag=1MB", "")
-                                && site.report().contains(member.address() + " down"));
+                                && isDownInHaproxy(site, member));
+    }
+
+    private static boolean isDownInHaproxy(HaproxyEnvironment site, PatroniMember member)
+            throws IOException {
+        for (JsonNode server : Json.tree(site.report().getBytes(UTF_8)).at("/services/0/servers")) {
+            if (server.path("address").asText().startsWith(member.address() + ":")) {
+                return server.path("state").asText().equals("down");
+            }
+        }
+        return false;
     }
 
     private boolean callPatroni(PatroniMember member, String method, String path, String body)
