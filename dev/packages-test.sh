@@ -196,7 +196,7 @@ part_one() {
         test "$(grep -c "shared objects file" /tmp/classes)" -gt 2000 && test "$(grep -vc "shared objects file" /tmp/classes)" -lt 500'
     on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 190000'
     on_host one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
-        . /usr/share/bash-completion/completions/registry; COMP_WORDS=(registry mem) COMP_CWORD=1; _registry; test "${COMPREPLY[*]}" = members'
+        . /usr/share/bash-completion/completions/registry; COMP_LINE="registry mem" COMP_POINT=12; _registry; test "${COMPREPLY[*]}" = members'
 
     say 'one: stopping the unit is not a failure, and the watchdog restarts a hung agent'
     on_host one 'systemctl stop registry; test "$(systemctl is-active registry)" = inactive'

@@ -10,6 +10,7 @@ required='
     chromium=chromium
     curl=curl
     dig=bind9-dnsutils
+    fish=fish
     haproxy=haproxy
     ip=iproute2
     jq=jq
@@ -18,6 +19,8 @@ required='
     openssl=openssl
     prometheus=prometheus
     python3=python3
+    script=bsdutils
+    zsh=zsh
 '
 # Debian 12 ships promtool in the prometheus package. Later releases package it separately.
 if grep -qs '^12' /etc/debian_version; then

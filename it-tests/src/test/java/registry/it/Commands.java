@@ -41,7 +41,9 @@ final class Commands {
                                     command.get(2).asText().getBytes(StandardCharsets.UTF_8)),
                             new PrintStream(out, true, StandardCharsets.UTF_8),
                             new PrintStream(err, true, StandardCharsets.UTF_8),
-                            json.convertValue(command.get(1), Map.class));
+                            json.convertValue(command.get(1), Map.class),
+                            /* isOutTty= */ false,
+                            /* isErrTty= */ false);
             Object exit =
                     run.invoke(
                             program.newInstance(streams, "consul"),

@@ -20,6 +20,8 @@ final class AclCommands {
     private static final int MAX_BOOTSTRAP_RETRIES = 60;
     private static final long RETRY_DELAY_MILLIS = 500;
 
+    private static final int EXIT_DENIED = 2;
+
     private AclCommands() {}
 
     static void cloneToken(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -158,22 +160,36 @@ final class AclCommands {
         for (JsonNode policy : token.path("ExpandedPolicies")) {
             all.addAll(Rule.parse(policy.path("Rules").asText()));
         }
-        boolean allowed = token.path("AgentACLDefaultPolicy").asText().equals("allow");
-        CompiledPolicy rules = CompiledPolicy.of(all, allowed);
+        boolean allowsByDefault = token.path("AgentACLDefaultPolicy").asText().equals("allow");
+        CompiledPolicy rules = CompiledPolicy.of(all, allowsByDefault);
         Rule deciding = rules.decidingRule(permission);
-        String source = "the default policy";
+        String policyName = null;
         for (JsonNode policy : token.path("ExpandedPolicies")) {
             if (Rule.parse(policy.path("Rules").asText()).contains(deciding)) {
-                source = "policy \"%s\": %s".formatted(policy.path("Name").asText(), deciding);
+                policyName = policy.path("Name").asText();
             }
         }
-        String verdict =
-                "%s: %s, by %s"
-                        .formatted(permission, rules.allows(permission) ? "yes" : "no", source);
-        if (!rules.allows(permission)) {
-            throw new CommandException(verdict, 2);
+        boolean isAllowed = rules.allows(permission);
+        String source =
+                policyName == null
+                        ? "the default policy"
+                        : "policy \"%s\": %s".formatted(policyName, deciding);
+        String verdict = "%s: %s, by %s".formatted(permission, isAllowed ? "yes" : "no", source);
+        if (flags.isJson()) {
+            terminal.printJson(
+                    Json.mapper()
+                            .createObjectNode()
+                            .put("Allowed", isAllowed)
+                            .put("Policy", policyName)
+                            .put("Rule", policyName == null ? null : String.valueOf(deciding)));
+        } else if (isAllowed) {
+            terminal.println(verdict);
+        } else {
+            terminal.printError(verdict);
         }
-        terminal.println(verdict);
+        if (!isAllowed) {
+            throw new CommandException("", EXIT_DENIED);
+        }
     }
 
     private static Permission parsePermission(String word, String name) {

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
@@ -21,7 +22,7 @@ final class HealthCommands {
 
     private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(5);
 
-    // Exit codes of "registry status", as defined for Nagios and Icinga plugins.
+    // Exit codes of "status" and "why", as defined for Nagios and Icinga plugins.
     private static final int WARNING = 1;
     private static final int CRITICAL = 2;
     private static final int UNKNOWN = 3;
@@ -48,10 +49,45 @@ final class HealthCommands {
         if (flags.isJson()) {
             terminal.printJson(summary);
         } else {
-            new HealthFormatter(ZonedDateTime.now()).lines(summary).forEach(terminal::println);
+            printColored(
+                    new HealthFormatter(ZonedDateTime.now()).lines(summary),
+                    summary,
+                    summary.path("State").asText(),
+                    terminal);
         }
+        exitWith(summary.path("State").asText());
+    }
+
+    /**
+     * Prints a report with the message of each problem in the color of its state.
+     *
+     * @param overallState determines the color of the first line if that line is not a problem
+     */
+    private static void printColored(
+            List<String> lines, JsonNode summary, String overallState, Terminal terminal) {
+        for (int i = 0; i < lines.size(); i++) {
+            String line = lines.get(i);
+            Optional<JsonNode> problem =
+                    summary.path("Problems")
+                            .valueStream()
+                            .filter(each -> line.startsWith(each.path("Message").asText()))
+                            .findFirst();
+            if (problem.isPresent()) {
+                int length = problem.get().path("Message").asText().length();
+                terminal.printHighlighted(
+                        line, 0, length, Color.ofState(problem.get().path("State").asText()));
+            } else if (i == 0) {
+                terminal.printHighlighted(line, 0, line.length(), Color.ofState(overallState));
+            } else {
+                terminal.println(line);
+            }
+        }
+    }
+
+    /** Ends the command with the exit code for a state, unless the state is healthy. */
+    private static void exitWith(String state) {
         int code =
-                switch (summary.path("State").asText()) {
+                switch (state) {
                     case "healthy" -> 0;
                     case "degraded", "maintenance", "flapping" -> WARNING;
                     case "down" -> CRITICAL;
@@ -71,12 +107,29 @@ final class HealthCommands {
             status(flags, terminal, agent);
             return;
         }
-        JsonNode summary =
-                agent.getJson(WHY_ERROR, SUMMARY_PATH, new UrlQuery().add("service", service));
-        if (!summary.path("Leader").asBoolean()) {
+        ServiceDiagnosis diagnosis;
+        try {
+            diagnosis = diagnose(service, agent);
+        } catch (CommandException e) {
+            throw new CommandException(e.text(), UNKNOWN);
+        }
+        JsonNode summary = diagnosis.summary();
+        boolean hasLeader = summary.path("Leader").asBoolean();
+        if (!hasLeader) {
             terminal.printError(
                     summary.path("Message").asText() + "\n" + HealthFormatter.LAST_KNOWN_STATE);
         }
+        if (flags.isJson()) {
+            terminal.printJson(diagnosis.toJson());
+        } else {
+            printColored(diagnosis.lines(), summary, diagnosis.state(), terminal);
+        }
+        exitWith(hasLeader ? diagnosis.state() : "down");
+    }
+
+    private static ServiceDiagnosis diagnose(String service, AgentConnection agent) {
+        JsonNode summary =
+                agent.getJson(WHY_ERROR, SUMMARY_PATH, new UrlQuery().add("service", service));
         JsonNode allChanges = getOrEmpty(agent, HISTORY_PATH, new UrlQuery().add("limit", "1000"));
         JsonNode changes =
                 getOrEmpty(
@@ -94,10 +147,8 @@ final class HealthCommands {
                 // Any client can write keys under the prefix, so ignore values that are not JSON.
             }
         }
-        var text = new HealthFormatter(ZonedDateTime.now());
-        new ServiceDiagnosis(service, summary, changes, allChanges, reports, text)
-                .lines()
-                .forEach(terminal::println);
+        var formatter = new HealthFormatter(ZonedDateTime.now());
+        return new ServiceDiagnosis(service, summary, changes, allChanges, reports, formatter);
     }
 
     /** Performs a stale read of optional data. Returns an empty array unless the status is 200. */

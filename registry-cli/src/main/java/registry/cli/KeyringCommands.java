@@ -66,6 +66,10 @@ final class KeyringCommands {
 
     private static void list(
             Flags flags, Terminal terminal, AgentConnection agent, UrlQuery urlQuery) {
+        if (flags.isJson()) {
+            terminal.printJson(agent.getJson("error", PATH, urlQuery));
+            return;
+        }
         terminal.println("==> Gathering installed encryption keys...");
         for (JsonNode pool : agent.getJson("error", PATH, urlQuery)) {
             terminal.println("");

@@ -14,6 +14,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import registry.api.json.Json;
@@ -173,18 +174,23 @@ final class KvCommands {
     static void export(Flags flags, Terminal terminal, AgentConnection agent) {
         PrintStream out = terminal.out();
         var delimiter = new AtomicReference<>("[\n");
-        forEachEntry(
-                agent,
-                key(flags.argument()),
-                pair -> {
-                    out.print(delimiter.getAndSet(",\n"));
-                    out.print(
-                            "\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
-                                    .formatted(
-                                            Terminal.escaped(pair.path("Key").toString()),
-                                            pair.path("Flags").asText("0")));
-                    out.print(pair.path("Value").asText("") + "\"\n\t}");
-                });
+        var count = new AtomicLong();
+        try (var _ =
+                Progress.startIfOutputRedirected(terminal, () -> "Exported " + count + " keys")) {
+            forEachEntry(
+                    agent,
+                    key(flags.argument()),
+                    pair -> {
+                        count.incrementAndGet();
+                        out.print(delimiter.getAndSet(",\n"));
+                        out.print(
+                                "\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
+                                        .formatted(
+                                                Terminal.escaped(pair.path("Key").toString()),
+                                                pair.path("Flags").asText("0")));
+                        out.print(pair.path("Value").asText("") + "\"\n\t}");
+                    });
+        }
         terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
     }
 
@@ -225,39 +231,54 @@ final class KvCommands {
     private static void importEntries(
             Flags flags, Terminal terminal, AgentConnection agent, Source source)
             throws IOException {
-        for (boolean isWritePass : new boolean[] {false, true}) {
-            try (InputStream in = source.open();
-                    MappingIterator<JsonNode> entries =
-                            Json.mapper().readerFor(JsonNode.class).readValues(in)) {
-                while (entries.hasNextValue()) {
-                    importEntry(flags, terminal, agent, entries.nextValue(), isWritePass);
-                }
-            } catch (JsonProcessingException e) {
-                throw new CommandException("Cannot unmarshal data: " + e.getMessage());
+        var total = new AtomicLong();
+        var imported = new AtomicLong();
+        try (var _ =
+                Progress.startIfOutputRedirected(
+                        terminal, () -> "Imported " + imported + " of " + total + " keys")) {
+            readEntries(
+                    source,
+                    entry -> {
+                        decodeValue(entry);
+                        total.incrementAndGet();
+                    });
+            readEntries(
+                    source,
+                    entry -> {
+                        importEntry(flags, terminal, agent, entry);
+                        imported.incrementAndGet();
+                    });
+        }
+    }
+
+    private static void readEntries(Source source, Consumer<JsonNode> consumer) throws IOException {
+        try (InputStream in = source.open();
+                MappingIterator<JsonNode> entries =
+                        Json.mapper().readerFor(JsonNode.class).readValues(in)) {
+            while (entries.hasNextValue()) {
+                consumer.accept(entries.nextValue());
             }
+        } catch (JsonProcessingException e) {
+            throw new CommandException("Cannot unmarshal data: " + e.getMessage());
+        }
+    }
+
+    private static byte[] decodeValue(JsonNode entry) {
+        try {
+            return Base64.getDecoder().decode(field(entry, "value"));
+        } catch (IllegalArgumentException e) {
+            throw new CommandException("Error base 64 decoding value: " + e.getMessage());
         }
     }
 
     private static void importEntry(
-            Flags flags,
-            Terminal terminal,
-            AgentConnection agent,
-            JsonNode entry,
-            boolean isWritePass) {
+            Flags flags, Terminal terminal, AgentConnection agent, JsonNode entry) {
         String key = withTrailingSlash(key(flags.get("prefix"))) + key(field(entry, "key"));
-        byte[] value;
-        try {
-            value = Base64.getDecoder().decode(field(entry, "value"));
-        } catch (IllegalArgumentException e) {
-            throw new CommandException("Error base 64 decoding value: " + e.getMessage());
-        }
-        if (isWritePass) {
-            String number = field(entry, "flags");
-            var urlQuery = new UrlQuery().addIf(!Set.of("", "0").contains(number), "flags", number);
-            String errorPrefix = "Error! Failed writing data for key " + key;
-            agent.call(errorPrefix, "PUT", path(key), urlQuery, value);
-            terminal.println("Imported: " + key);
-        }
+        String number = field(entry, "flags");
+        var urlQuery = new UrlQuery().addIf(!Set.of("", "0").contains(number), "flags", number);
+        String errorPrefix = "Error! Failed writing data for key " + key;
+        agent.call(errorPrefix, "PUT", path(key), urlQuery, decodeValue(entry));
+        terminal.println("Imported: " + key);
     }
 
     /**

@@ -65,7 +65,7 @@ final class LocalAgentCommands {
             throw new CommandException("Service requires either -enable or -disable");
         }
         if (!enable && !disable) {
-            printMaintenance(terminal, agent);
+            printMaintenance(flags, terminal, agent);
             return;
         }
         String target = service.isEmpty() ? "node" : "service";
@@ -85,8 +85,17 @@ final class LocalAgentCommands {
                         : "Service maintenance is now %s for \"%s\"".formatted(state, service));
     }
 
-    private static void printMaintenance(Terminal terminal, AgentConnection agent) {
+    private static void printMaintenance(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error querying Consul agent";
+        if (flags.isJson()) {
+            terminal.printJson(
+                    agent.getJson(errorPrefix, "/v1/agent/checks")
+                            .valueStream()
+                            .filter(check ->
+                                    HealthCheck.isMaintenance(check.path("CheckID").asText()))
+                            .toList());
+            return;
+        }
         String node =
                 agent.getJson(errorPrefix, "/v1/agent/self").at("/Config/NodeName").asText("");
         for (JsonNode check : agent.getJson(errorPrefix, "/v1/agent/checks")) {

@@ -16,7 +16,6 @@ import registry.agent.log.AgentLog;
 import registry.api.json.Json;
 import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
-import registry.common.cli.SpellingSuggestions;
 import registry.common.client.UrlQuery;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
@@ -33,7 +32,8 @@ public final class Main {
      * flags.
      */
     private static final Pattern TRAILING_FLAG_COMMANDS =
-            Pattern.compile("catalog .*|checks history|members|status|why");
+            Pattern.compile(
+                    "acl check|catalog .*|checks history|kv get|members|snapshot inspect|status|validate|why");
 
     // The sections of the top-level help. All other commands are listed as operator commands.
     private static final List<String> INSPECT_COMMANDS =
@@ -44,7 +44,7 @@ public final class Main {
             List.of("config", "connect", "exec", "intention", "login", "logout");
 
     static final CommandSpecs COMMANDS =
-            new CommandSpecs(Main.class).with("+settings", AgentFlags::options);
+            new CommandSpecs(Main.class, "+agent").with("+settings", AgentFlags::options);
 
     /** The implementation of a command. The exit code is 0 unless it throws. */
     interface Action {
@@ -78,6 +78,7 @@ public final class Main {
         ACTIONS.put(
                 "config list",
                 unsupportedFeature("kind", "Error listing config entries", "GET", "/v1/config/"));
+        ACTIONS.put("completion", CompletionCommand::run);
         ACTIONS.put("debug", DebugCommand::run);
         ACTIONS.put("event", MemberCommands::event);
         ACTIONS.put("exec", MemberCommands::exec);
@@ -151,7 +152,9 @@ public final class Main {
             }
             String target = path.endsWith("/") ? UrlQuery.path(path, value) : path;
             byte[] body = agent.call(errorPrefix, method, target, new UrlQuery()).body();
-            if (body.length > 0) {
+            if (body.length > 0 && flags.isJson()) {
+                terminal.printJson(Json.tree(body));
+            } else if (body.length > 0) {
                 Json.tree(body).forEach(entry -> terminal.println(entry.path("Name").asText()));
             }
         };
@@ -190,7 +193,15 @@ public final class Main {
 
     /** Runs a command with the streams of the process and returns the exit code. */
     static int run(String[] args) {
-        var terminal = new Terminal(System.in, System.out, System.err, System.getenv());
+        // The launcher script sets these properties.
+        var terminal =
+                new Terminal(
+                        System.in,
+                        System.out,
+                        System.err,
+                        System.getenv(),
+                        Boolean.getBoolean("registry.stdout.tty"),
+                        Boolean.getBoolean("registry.stderr.tty"));
         int code =
                 new Main(terminal, System.getProperty("registry.command", "registry"))
                         .run(List.of(args));
@@ -214,28 +225,20 @@ public final class Main {
         if (first.startsWith("-")) {
             terminal.printError(
                     "Invalid flags before the subcommand. If these flags are for\nthe subcommand, please put them after the subcommand.\n\n"
-                            + usage());
+                            + usageLine()
+                            + "\n"
+                            + CommandSpecs.helpHint(program));
             return 1;
         }
-        if (!COMMANDS.names().contains(first)) {
-            terminal.printError(usage());
-            if (!first.isEmpty() && !first.equals("help")) {
-                String meant = SpellingSuggestions.of(first, COMMANDS.names());
-                terminal.printError(
-                        "\n%s: there is no command \"%s\"%s"
-                                .formatted(
-                                        program,
-                                        first,
-                                        meant.isEmpty() ? "" : "; did you mean " + meant + "?"));
-            }
+        List<String> path = COMMANDS.commandPath(args);
+        if (path.isEmpty()) {
+            terminal.printError(
+                    first.isEmpty() || first.equals("help")
+                            ? usage()
+                            : usageLine() + "\n" + COMMANDS.unknownCommand(program, "", first));
             return NO_SUCH_COMMAND;
         }
-        String name = first;
-        int next = 1;
-        while (next < args.size() && COMMANDS.names().contains(name + " " + args.get(next))) {
-            name += " " + args.get(next++);
-        }
-        return run(name, args.subList(next, args.size()));
+        return run(String.join(" ", path), args.subList(path.size(), args.size()));
     }
 
     private int runGroup(String group, List<String> args) {
@@ -247,12 +250,20 @@ public final class Main {
                             .formatted(program));
             return 1;
         }
-        String text = COMMANDS.usage(program, group);
-        if (!args.isEmpty() && HELP.contains(args.getFirst())) {
-            terminal.println(text);
+        String first = args.isEmpty() ? "" : args.getFirst();
+        if (HELP.contains(first)) {
+            terminal.println(COMMANDS.usage(program, group));
             return 0;
         }
-        terminal.printError(text);
+        // The help of an unsupported group explains why the subcommand does not exist.
+        if (first.isEmpty() || COMPATIBILITY_COMMANDS.contains(group)) {
+            terminal.printError(COMMANDS.usage(program, group));
+        } else {
+            terminal.printError(
+                    COMMANDS.usageLine(program, group)
+                            + "\n"
+                            + COMMANDS.unknownCommand(program, group, first));
+        }
         return 1;
     }
 
@@ -263,24 +274,27 @@ public final class Main {
         }
         Flags flags = COMMANDS.flags(name);
         try (var agent = new AgentConnection(flags, terminal)) {
-            if (flags.parse(args, TRAILING_FLAG_COMMANDS.matcher(name).matches())) {
+            if (flags.parse(args, allowsTrailingFlags(name))) {
                 action.run(flags, terminal, agent);
             } else {
                 terminal.println(COMMANDS.usage(program, name));
             }
             return 0;
         } catch (Flags.UsageException e) {
-            terminal.printError(String.valueOf(e.getMessage()));
+            terminal.printError(COMMANDS.flagError(program, name, e));
             return 1;
         } catch (CommandException e) {
             if (!e.text().isEmpty()) {
                 terminal.printError(e.text());
             }
-            String usage = COMMANDS.usage(program, name);
             switch (e.usage()) {
                 case NOT_SHOWN -> {}
-                case WITH_MESSAGE -> terminal.printError((e.text().isEmpty() ? "" : "\n") + usage);
-                case ON_STANDARD_OUTPUT -> terminal.println(usage);
+                case WITH_MESSAGE ->
+                        terminal.printError(
+                                e.text().isEmpty()
+                                        ? COMMANDS.usage(program, name)
+                                        : "\n" + COMMANDS.shortUsage(program, name));
+                case ON_STANDARD_OUTPUT -> terminal.println(COMMANDS.shortUsage(program, name));
             }
             return e.code();
         } catch (IOException
@@ -300,20 +314,28 @@ public final class Main {
         }
     }
 
+    static boolean allowsTrailingFlags(String command) {
+        return TRAILING_FLAG_COMMANDS.matcher(command).matches();
+    }
+
+    private String usageLine() {
+        return "Usage: %s [--version] [--help] <command> [<args>]".formatted(program);
+    }
+
     private String usage() {
-        List<String> operate =
-                COMMANDS.names().stream()
-                        .filter(name -> name.indexOf(' ') < 0)
+        List<String> operatorCommands =
+                COMMANDS.subcommands("").stream()
                         .filter(name ->
                                 Stream.of(INSPECT_COMMANDS, DATA_COMMANDS, COMPATIBILITY_COMMANDS)
-                                        .noneMatch(all -> all.contains(name)))
+                                        .noneMatch(section -> section.contains(name)))
                         .toList();
-        return "Usage: %s [--version] [--help] <command> [<args>]\n\nAvailable commands are:"
-                        .formatted(program)
-                + section("Look", INSPECT_COMMANDS)
-                + section("Change", DATA_COMMANDS)
-                + section("Operate", operate)
-                + section("Kept for scripts that call Consul", COMPATIBILITY_COMMANDS);
+        return usageLine()
+                + section("Inspect the cluster:", INSPECT_COMMANDS)
+                + section("Work with services and data:", DATA_COMMANDS)
+                + section("Operate the cluster:", operatorCommands)
+                + section("Accepted for compatibility with Consul scripts:", COMPATIBILITY_COMMANDS)
+                + "\n\nRun \"%s <command> -h\" for the options and examples of a command."
+                        .formatted(program);
     }
 
     private static String section(String title, List<String> names) {

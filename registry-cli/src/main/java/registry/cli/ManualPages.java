@@ -9,21 +9,20 @@ import registry.common.cli.MarkdownReference;
  * completion script.
  */
 final class ManualPages {
-    static final HelpPages PAGES = new HelpPages(Main.class, Main.COMMANDS, "+agent");
+    static final HelpPages PAGES = new HelpPages(Main.class, "registry", Main.COMMANDS);
 
     private static final String INTRODUCTION =
             "Each command also prints this information with `-h`. For environment variables, exit codes and output formats, see [CLI conventions](cli-conventions.md).";
 
     private ManualPages() {}
 
-    public static void main(String[] words) {
+    public static void main(String[] args) {
         String page =
-                switch (words[0]) {
+                switch (args[0]) {
                     case "man" -> PAGES.manual();
                     case "markdown" ->
-                            new MarkdownReference("registry", PAGES.commands(), PAGES.shared())
-                                    .render(INTRODUCTION);
-                    default -> PAGES.completion();
+                            new MarkdownReference("registry", Main.COMMANDS).render(INTRODUCTION);
+                    default -> CompletionCommand.script("bash");
                 };
         System.out.print(page.replace("@VERSION@", Version.REGISTRY));
     }

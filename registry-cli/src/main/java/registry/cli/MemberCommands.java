@@ -3,6 +3,7 @@ package registry.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -51,10 +52,22 @@ final class MemberCommands {
             String header =
                     "Node Address Status " + (detailed ? "Tags" : "Type Build Protocol DC Segment");
             var textTable = new TextTable(2).row(header.split(" ", -1));
-            found.stream()
-                    .sorted((a, b) -> name(a).compareTo(name(b)))
-                    .forEach(member -> textTable.row(cells(member, segment, detailed)));
-            terminal.println(textTable.text());
+            found.sort(Comparator.comparing(MemberCommands::name));
+            found.forEach(member -> textTable.row(cells(member, segment, detailed)));
+            printWithColoredStatus(textTable.text().lines().toList(), found, terminal);
+        }
+    }
+
+    /** Prints the table of members, whose first line is the header. */
+    private static void printWithColoredStatus(
+            List<String> lines, List<JsonNode> members, Terminal terminal) {
+        terminal.println(lines.getFirst());
+        int statusColumn = lines.getFirst().indexOf("Status");
+        for (int i = 0; i < members.size(); i++) {
+            String line = lines.get(i + 1);
+            String status = status(members.get(i));
+            int start = line.offsetByCodePoints(0, statusColumn);
+            terminal.printHighlighted(line, start, start + status.length(), Color.ofState(status));
         }
     }
 

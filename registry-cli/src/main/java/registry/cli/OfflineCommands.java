@@ -3,14 +3,15 @@ package registry.cli;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import registry.agent.Agent;
 import registry.agent.Version;
 import registry.agent.config.AgentFlags;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
-import registry.agent.config.LoadedConfig;
 import registry.common.cli.Flags;
 
 /**
@@ -48,7 +49,7 @@ final class OfflineCommands {
                 AgentFlags.settings(flags.given()));
     }
 
-    /** Checks whether an agent would start with the given configuration files. */
+    /** Validates a complete configuration, or files with only service and check definitions. */
     static void validate(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {
             throw new CommandException("Must specify at least one config file or directory");
@@ -57,29 +58,48 @@ final class OfflineCommands {
             report(flags, terminal);
             return;
         }
-        var sources = ConfigSources.files(flags.arguments(), flags.get("config-format"));
-        LoadedConfig loaded;
-        try {
-            loaded = ConfigLoader.load(sources);
-        } catch (ConfigException e) {
-            throw new CommandException("Config validation failed: " + e.getMessage());
-        }
-        if (!loaded.errors().isEmpty()) {
-            throw new CommandException(
-                    "Config validation failed: " + String.join("\n", loaded.errors()));
-        }
-        if (!flags.isOn("quiet")) {
-            loaded.warnings().forEach(terminal::printError);
+        ConfigLoader.Validation result =
+                ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
+        boolean isValid = result.errors().isEmpty();
+        if (flags.isJson()) {
+            terminal.printJson(
+                    new TreeMap<>(
+                            Map.of(
+                                    "Valid",
+                                    isValid,
+                                    "Errors",
+                                    result.errors(),
+                                    "Warnings",
+                                    result.warnings())));
+        } else if (!isValid) {
+            terminal.printError("Config validation failed: " + String.join("\n", result.errors()));
+        } else if (!flags.isOn("quiet")) {
+            result.warnings().forEach(terminal::printError);
             terminal.println("Configuration is valid!");
+        }
+        if (!isValid) {
+            throw new CommandException("");
         }
     }
 
     private static void report(Flags flags, Terminal terminal) {
         ConfigLoader.Report report =
                 ConfigLoader.report(flags.arguments(), flags.get("config-format"));
-        printSection(terminal, "Rejected (the agent will not start):", report.rejected());
-        printSection(terminal, "Ignored settings and other warnings:", report.warnings());
-        printSection(terminal, "Supported:", report.supported());
+        if (flags.isJson()) {
+            terminal.printJson(
+                    new TreeMap<>(
+                            Map.of(
+                                    "Rejected",
+                                    report.rejected(),
+                                    "Warnings",
+                                    report.warnings(),
+                                    "Supported",
+                                    report.supported())));
+        } else {
+            printSection(terminal, "Rejected (the agent will not start):", report.rejected());
+            printSection(terminal, "Ignored settings and other warnings:", report.warnings());
+            printSection(terminal, "Supported:", report.supported());
+        }
         if (!report.rejected().isEmpty()) {
             throw new CommandException("");
         }

@@ -1,10 +1,13 @@
 package registry.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 
@@ -30,16 +33,8 @@ record ServiceDiagnosis(
 
     List<String> lines() {
         var lines = new ArrayList<String>();
-        JsonNode serviceProblem = Json.mapper().missingNode();
-        for (JsonNode problem : summary.path("Problems")) {
-            boolean isServiceProblem =
-                    problem.path("Kind").asText().equals("service")
-                            && problem.path("Name").asText().equalsIgnoreCase(service);
-            serviceProblem = isServiceProblem ? problem : serviceProblem;
-            if (isServiceProblem || isRelevantHaproxyProblem(problem)) {
-                lines.addAll(formatter.problem(problem));
-            }
-        }
+        relevantProblems().forEach(problem -> lines.addAll(formatter.problem(problem)));
+        JsonNode serviceProblem = serviceProblem();
         JsonNode causes = serviceProblem.path("Causes");
         if (serviceProblem.isMissingNode()) {
             lines.addFirst(service + ": " + noInstancesMessage());
@@ -50,13 +45,78 @@ record ServiceDiagnosis(
             lines.add("  last change: " + formatter.change(serviceChanges.get(0)));
         }
         for (JsonNode report : reports) {
-            report.path("services")
-                    .valueStream()
-                    .filter(backend -> backend.path("service").asText().equalsIgnoreCase(service))
-                    .limit(1)
-                    .forEach(backend -> lines.add("  " + HealthFormatter.haproxy(report, backend)));
+            backend(report)
+                    .ifPresent(
+                            backend -> lines.add("  " + HealthFormatter.haproxy(report, backend)));
         }
         return lines.stream().map(line -> Terminal.printable(line, "")).toList();
+    }
+
+    /**
+     * Returns the state of the service as the health summary names it. A service without instances
+     * is down if it had instances before, and unknown if it never had any or ACLs may hide them.
+     */
+    String state() {
+        JsonNode problem = serviceProblem();
+        if (!problem.isMissingNode()) {
+            return problem.path("State").asText();
+        }
+        return summary.path("Complete").asBoolean() && !serviceChanges.isEmpty()
+                ? "down"
+                : "unknown";
+    }
+
+    /** Returns the output of {@code registry why -format=json}. */
+    ObjectNode toJson() {
+        ObjectNode json =
+                Json.mapper()
+                        .createObjectNode()
+                        .put("Service", service)
+                        .put("State", state())
+                        .put("Leader", summary.path("Leader").asBoolean())
+                        .put("Complete", summary.path("Complete").asBoolean());
+        json.putArray("Problems").addAll(relevantProblems());
+        json.set("Changes", serviceChanges);
+        ArrayNode haproxies = json.putArray("HAProxy");
+        for (JsonNode report : reports) {
+            backend(report)
+                    .ifPresent(backend ->
+                            haproxies
+                                    .addObject()
+                                    .put("Node", report.path("node").asText())
+                                    .put("InSync", report.path("inSync").asBoolean())
+                                    .set("Backend", backend));
+        }
+        return json;
+    }
+
+    /** Returns the summary's entry for the service, or a missing node if it has no instances. */
+    private JsonNode serviceProblem() {
+        return summary.path("Problems")
+                .valueStream()
+                .filter(this::isServiceProblem)
+                .findFirst()
+                .orElse(Json.mapper().missingNode());
+    }
+
+    private List<JsonNode> relevantProblems() {
+        return summary.path("Problems")
+                .valueStream()
+                .filter(problem -> isServiceProblem(problem) || isRelevantHaproxyProblem(problem))
+                .toList();
+    }
+
+    private boolean isServiceProblem(JsonNode problem) {
+        return problem.path("Kind").asText().equals("service")
+                && problem.path("Name").asText().equalsIgnoreCase(service);
+    }
+
+    /** Returns the first backend of the service in an HAProxy status report. */
+    private Optional<JsonNode> backend(JsonNode report) {
+        return report.path("services")
+                .valueStream()
+                .filter(backend -> backend.path("service").asText().equalsIgnoreCase(service))
+                .findFirst();
     }
 
     private String noInstancesMessage() {

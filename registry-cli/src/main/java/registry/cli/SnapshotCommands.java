@@ -1,6 +1,7 @@
 package registry.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
@@ -48,7 +50,9 @@ final class SnapshotCommands {
         }
         Path partial = Path.of(file + ".unverified");
         long index;
-        try {
+        try (var _ =
+                Progress.start(
+                        terminal, () -> "Saving snapshot: " + size(partial.toFile().length()))) {
             try (OutputStream out = new BufferedOutputStream(PrivateFiles.create(partial))) {
                 Response response =
                         agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
@@ -88,10 +92,12 @@ final class SnapshotCommands {
     static void restore(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         Path file = existingFile(flags);
         String report = "";
-        if (SnapshotFile.isSnapshotFile(file)) {
-            upload(agent, out -> convert(file, out));
-        } else {
-            report = restore(agent, file, flags);
+        try (var _ = Progress.start(terminal, () -> "Restoring snapshot")) {
+            if (SnapshotFile.isSnapshotFile(file)) {
+                upload(agent, out -> convert(file, out));
+            } else {
+                report = restore(agent, file, flags);
+            }
         }
         terminal.println("Restored snapshot");
         if (!report.isEmpty()) {
@@ -174,7 +180,7 @@ final class SnapshotCommands {
 
     static void inspect(Flags flags, Terminal terminal, AgentConnection agent) {
         Path file = existingFile(flags);
-        TextTable header;
+        ObjectNode header;
         List<StateCodec.Size> sizes;
         try {
             if (ConsulState.isAt(file)) {
@@ -187,15 +193,15 @@ final class SnapshotCommands {
                                 ? sizes.stream().mapToLong(StateCodec.Size::bytes).sum()
                                 : Files.size(file);
                 header =
-                        headerTable(meta.id(), size, meta.index(), meta.term(), meta.version())
-                                .row("Made by", "Consul");
+                        header(meta.id(), size, meta.index(), meta.term(), meta.version())
+                                .put("MadeBy", "Consul");
             } else {
                 try (InputStream in = DurableFiles.open(file)) {
                     SnapshotArchive.Contents contents = SnapshotArchive.inspect(in);
                     ArchiveInfo info = contents.info();
                     sizes = contents.tables();
                     header =
-                            headerTable(
+                            header(
                                     info.id(),
                                     Files.size(file),
                                     info.index(),
@@ -206,34 +212,45 @@ final class SnapshotCommands {
         } catch (IOException e) {
             throw new CommandException("Error reading snapshot: " + DurableFiles.explain(e));
         }
-        var tables =
+        List<StateCodec.Size> tables =
+                sizes.stream()
+                        .filter(table -> table.rows() > 0)
+                        .sorted(Comparator.comparingLong(StateCodec.Size::bytes).reversed())
+                        .toList();
+        long totalSize = tables.stream().mapToLong(StateCodec.Size::bytes).sum();
+        if (flags.isJson()) {
+            ObjectNode json = Json.mapper().createObjectNode().set("Meta", header);
+            ArrayNode stats = json.putArray("Stats");
+            tables.forEach(table ->
+                    stats.addObject()
+                            .put("Name", table.table())
+                            .put("Sum", table.bytes())
+                            .put("Count", table.rows()));
+            terminal.printJson(json.put("TotalSize", totalSize));
+            return;
+        }
+        var headerText = new TextTable(TextTable.WIDE);
+        header.forEachEntry((name, value) ->
+                headerText.row(name.equals("MadeBy") ? "Made by" : name, value.asText()));
+        var statsText =
                 new TextTable(TextTable.WIDE)
                         .row(" Type", "Count", "Size")
                         .row(" ----", "----", "----");
-        sizes.stream()
-                .filter(table -> table.rows() > 0)
-                .sorted(Comparator.comparingLong(StateCodec.Size::bytes).reversed())
-                .forEach(table ->
-                        tables.row(
-                                " " + table.table(),
-                                Integer.toString(table.rows()),
-                                size(table.bytes())));
-        long total =
-                sizes.stream()
-                        .filter(table -> table.rows() > 0)
-                        .mapToLong(StateCodec.Size::bytes)
-                        .sum();
-        tables.row(" ----", "----", "----").row(" Total", "", size(total));
-        terminal.println(header.text() + "\n\n\n" + tables.text());
+        tables.forEach(table ->
+                statsText.row(
+                        " " + table.table(), Integer.toString(table.rows()), size(table.bytes())));
+        statsText.row(" ----", "----", "----").row(" Total", "", size(totalSize));
+        terminal.println(headerText.text() + "\n\n\n" + statsText.text());
     }
 
-    private static TextTable headerTable(String id, long size, long index, long term, int version) {
-        return new TextTable(TextTable.WIDE)
-                .row("ID", id)
-                .row("Size", Long.toString(size))
-                .row("Index", Long.toString(index))
-                .row("Term", Long.toString(term))
-                .row("Version", Integer.toString(version));
+    private static ObjectNode header(String id, long size, long index, long term, int version) {
+        return Json.mapper()
+                .createObjectNode()
+                .put("ID", id)
+                .put("Size", size)
+                .put("Index", index)
+                .put("Term", term)
+                .put("Version", version);
     }
 
     /** Formats a size as Consul does, such as 1.5KB. */
@@ -281,7 +298,11 @@ final class SnapshotCommands {
                     "%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
         }
         if (hasState) {
-            terminal.println(restore(agent, path, flags));
+            String report;
+            try (var _ = Progress.start(terminal, () -> "Importing Consul data")) {
+                report = restore(agent, path, flags);
+            }
+            terminal.println(report);
         }
         if (Files.isDirectory(path)) {
             ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());

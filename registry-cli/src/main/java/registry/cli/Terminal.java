@@ -10,8 +10,19 @@ import java.util.Map;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
-/** The standard streams and environment variables of a command. Tests substitute their own. */
-record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, String> environment) {
+/**
+ * The standard streams and environment variables of a command. Tests substitute their own.
+ *
+ * @param isOutTty whether standard output is an interactive terminal
+ * @param isErrTty whether standard error is an interactive terminal
+ */
+record Terminal(
+        InputStream in,
+        PrintStream out,
+        PrintStream err,
+        Map<String, String> environment,
+        boolean isOutTty,
+        boolean isErrTty) {
     /** Returns an environment variable, or "" if it is not set. */
     String variable(String name) {
         return environment.getOrDefault(name, "");
@@ -24,6 +35,21 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
     void println(String line) {
         out.print(printable(line, "\n\t") + "\n");
         out.flush();
+    }
+
+    /**
+     * Prints a line like {@link #println}, with the characters from {@code start} to {@code end} in
+     * color. Color is only used on a terminal, and is disabled by {@code NO_COLOR} (see
+     * no-color.org) and {@code TERM=dumb}.
+     */
+    void printHighlighted(String line, int start, int end, Color color) {
+        if (!isOutTty || !variable("NO_COLOR").isEmpty() || variable("TERM").equals("dumb")) {
+            println(line);
+            return;
+        }
+        out.print(printable(line.substring(0, start), ""));
+        out.print(color.apply(printable(line.substring(start, end), "")));
+        println(line.substring(end));
     }
 
     /** Prints indented JSON to standard output, with control characters escaped. */

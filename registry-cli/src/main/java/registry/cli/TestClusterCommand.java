@@ -52,14 +52,14 @@ final class TestClusterCommand {
     private static final String SUPERVISOR_SCRIPT =
             """
             trap '' INT TERM HUP
-            folder=$(mktemp -d -t registry-test-XXXXXXXXXX) && echo "$folder" || exit
+            dir=$(mktemp -d -t registry-test-XXXXXXXXXX) && echo "$dir" || exit
             exec 2>/dev/null
             while read -r pids; do kill -CONT $pids; done
-            while pids=$(grep -Fls "$0=$folder" /proc/[0-9]*/environ | cut -d / -f 3) && [ "$pids" ]; do
+            while pids=$(grep -Fls "$0=$dir" /proc/[0-9]*/environ | cut -d / -f 3) && [ "$pids" ]; do
                 kill -9 $pids
                 sleep 0.02
             done
-            rm -rf "$folder"
+            rm -rf "$dir"
             """;
 
     /**

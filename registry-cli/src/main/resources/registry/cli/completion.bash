@@ -1,36 +1,21 @@
-# Completion of registry and consul for bash, made from the program's commands.
-
-# Sets $words to what may follow the command $1.
-_registry_words() {
-    case $1 in
-@COMMANDS@
-        *) return 1 ;;
-    esac
-}
-
-# Names that the agent knows; nobody waits for one that does not answer.
-_registry_ask() {
-    curl -s -m "${REGISTRY_COMPLETION_TIMEOUT:-0.3}" "${CONSUL_HTTP_ADDR:-127.0.0.1:8500}/v1/$1" 2>/dev/null | grep -o "$2" | cut -d'"' -f"$3"
-}
-
+# Bash completion for registry. To enable it, add this line to ~/.bashrc:
+#   source <(registry completion bash)
 _registry() {
-    local cur=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} path= word words=
-    for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
-        [[ $word == -* ]] && continue
-        _registry_words "${path:+$path }$word" || break
-        path=${path:+$path }$word
-    done
-    _registry_words "$path"
-    if [[ $cur != -* ]]; then
-        case "$before/$path" in
-            -service/*) words=$(_registry_ask catalog/services '"[^"]*":' 2) ;;
-            -node/* | */force-leave) words=$(_registry_ask catalog/nodes '"Node":"[^"]*"' 4) ;;
-            */'kv get' | */'kv put' | */'kv delete' | */'kv export')
-                words=$(_registry_ask "kv/$cur?keys&separator=/" '"[^"]*"' 2)
-                compopt -o nospace 2>/dev/null
-                ;;
-        esac
-    fi
-    mapfile -t COMPREPLY < <(compgen -W "$words" -- "$cur")
+    local line=${COMP_LINE:0:COMP_POINT} words current prefix candidate
+    # COMP_WORDS is also split at = and :, so split the line again. The appended character keeps an empty last word.
+    # shellcheck disable=SC2162 # Backslash escapes must be processed.
+    IFS=$' \t' read -a words <<<"${line}_"
+    current=${words[-1]%_}
+    words[-1]=$current
+    # Readline replaces only the text after the last = or : of the word.
+    prefix=${current%"${current##*[=:]}"}
+    COMPREPLY=()
+    while IFS= read -r candidate; do
+        [[ $candidate != */ ]] || compopt -o nospace
+        candidate=${candidate#"$prefix"}
+        # Names are untrusted, so quote them and never pass them to compgen, which would expand them.
+        [[ -z $candidate ]] || printf -v candidate %q "$candidate"
+        COMPREPLY+=("$candidate")
+    done < <("${words[0]/#\~/$HOME}" completion -suggest -- "${words[@]:1}" 2>/dev/null)
 }
 complete -o default -F _registry registry consul

@@ -1,5 +1,7 @@
 package registry.cli;
 
+import static org.awaitility.Awaitility.await;
+
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.ByteArrayInputStream;
@@ -9,6 +11,7 @@ import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -24,6 +27,11 @@ final class CommandLine implements AutoCloseable {
     private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
     private final Map<String, String> environment = new HashMap<>();
     private final Map<String, String> headers = new ConcurrentHashMap<>();
+
+    private final ByteArrayOutputStream err = new ByteArrayOutputStream();
+    private boolean isOutTty;
+    private boolean isErrTty;
+    private volatile String awaitedError = "";
 
     private record StubResponse(int status, String body) {}
 
@@ -45,6 +53,19 @@ final class CommandLine implements AutoCloseable {
     /** Sets the response to {@code METHOD path?query}. */
     CommandLine on(String request, int status, String body) {
         responses.put(request, new StubResponse(status, body));
+        return this;
+    }
+
+    /** Sets which of the output streams are terminals. */
+    CommandLine tty(boolean isOutTty, boolean isErrTty) {
+        this.isOutTty = isOutTty;
+        this.isErrTty = isErrTty;
+        return this;
+    }
+
+    /** Delays each response until the command has written a text to standard error. */
+    CommandLine respondAfterError(String text) {
+        awaitedError = text;
         return this;
     }
 
@@ -70,6 +91,10 @@ final class CommandLine implements AutoCloseable {
         headers.clear();
         exchange.getRequestHeaders()
                 .forEach((name, values) -> headers.put(name, values.getFirst()));
+        if (!awaitedError.isEmpty()) {
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> err.toString(StandardCharsets.UTF_8).contains(awaitedError));
+        }
         StubResponse response =
                 responses.getOrDefault(request, new StubResponse(404, "unexpected " + request));
         byte[] bytes = response.body().getBytes(StandardCharsets.UTF_8);
@@ -88,13 +113,15 @@ final class CommandLine implements AutoCloseable {
 
     Result runWith(String input, String... args) {
         var out = new ByteArrayOutputStream();
-        var err = new ByteArrayOutputStream();
+        err.reset();
         var terminal =
                 new Terminal(
                         new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8)),
                         new PrintStream(out, true, StandardCharsets.UTF_8),
                         new PrintStream(err, true, StandardCharsets.UTF_8),
-                        environment);
+                        environment,
+                        isOutTty,
+                        isErrTty);
         int code = new Main(terminal, "consul").run(List.of(args));
         return new Result(
                 code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));

@@ -296,21 +296,6 @@ class MainTest {
 
     // Usage errors.
 
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
-                    memebrs | 127 | consul: there is no command "memebrs"; did you mean members?
-                    logs | 127 | consul: there is no command "logs"
-                    kv get -seperator=x a | 1 | flag provided but not defined: -seperator; did you mean -separator?
-                    """)
-    void suggestsCorrectionForTypo(String words, int code, String last) {
-        var result = line.run(words.split(" "));
-        assertThat(result.code()).isEqualTo(code);
-        assertThat(result.err().lines().toList().getLast()).isEqualTo(last);
-    }
-
     /** Scripts written for Consul pass flags that are not defined here. */
     @Test
     void snapshotAgentSuggestsAlternatives() {
@@ -336,6 +321,26 @@ class MainTest {
         line.on("GET /v1/catalog/datacenters", 500, "No cluster leader")
                 .on("GET /v1/health/summary", 200, "{\"Leader\":false,\"Message\":\"start s1\"}");
         assertThat(line.run("catalog", "datacenters").err()).endsWith("\nstart s1\n");
+    }
+
+    @Test
+    void validatesServiceDefinitionWithoutAgentSettings() throws IOException {
+        String service =
+                "\"service\": {\"name\": \"web\", \"check\": {\"args\": [\"true\"], \"interval\": \"%s\"}}";
+        String valid = write("web.json", "{" + service.formatted("10s") + "}");
+        check(line.run("validate", valid), 0, "Configuration is valid!\n", "");
+
+        var invalid =
+                line.run("validate", write("bad.json", "{" + service.formatted("often") + "}"));
+        assertThat(invalid.code()).isEqualTo(1);
+        assertThat(invalid.err()).contains("bad.json", "often");
+
+        String withSettings = write("agent.json", "{\"server\": true}");
+        check(
+                line.run("validate", valid, withSettings),
+                1,
+                "",
+                "Config validation failed: data_dir cannot be empty\n");
     }
 
     @ParameterizedTest

@@ -51,7 +51,9 @@ class TlsCommandsTest {
                         new ByteArrayInputStream(new byte[0]),
                         new PrintStream(out, true, UTF_8),
                         new PrintStream(out, true, UTF_8),
-                        Map.of());
+                        Map.of(),
+                        false,
+                        false);
         Flags flags = Main.COMMANDS.flags(name);
         flags.parse(List.of(words), false);
         try (var agent = new AgentConnection(flags, terminal)) {

@@ -24,8 +24,8 @@ import registry.haproxy.config.InvalidConfigException;
 public final class HaproxyMain {
     static final int EXIT_FAILURE = 1;
     static final int EXIT_USAGE = 2;
-    static final CommandSpecs COMMANDS = new CommandSpecs(HaproxyMain.class);
-    private static final String PROGRAM = "registry-haproxy";
+    static final CommandSpecs COMMANDS = new CommandSpecs(HaproxyMain.class, "+common");
+    static final String PROGRAM = "registry-haproxy";
 
     private interface Action {
         /** Returns the exit code. */
@@ -61,6 +61,10 @@ public final class HaproxyMain {
         Action action = ACTIONS.get(name);
         if (action == null) {
             boolean helpRequested = List.of("-h", "-help", "--help").contains(name);
+            if (!helpRequested && !name.isEmpty()) {
+                System.err.println(COMMANDS.unknownCommand(PROGRAM, "", name));
+                return EXIT_USAGE;
+            }
             (helpRequested ? System.out : System.err)
                     .printf(
                             "Usage: %s <command> [options]%n%nAvailable commands are:%n%s%n",
@@ -74,15 +78,17 @@ public final class HaproxyMain {
                 return 0;
             }
             if (!flags.arguments().isEmpty()) {
-                System.err.println(COMMANDS.usage(PROGRAM, name));
+                System.err.println("Unexpected argument: " + flags.arguments().getFirst());
+                System.err.println(COMMANDS.shortUsage(PROGRAM, name));
                 return EXIT_USAGE;
             }
             return action.run(flags);
+        } catch (Flags.UsageException e) {
+            System.err.println(COMMANDS.flagError(PROGRAM, name, e));
+            return EXIT_USAGE;
         } catch (IOException | InterruptedException | RuntimeException e) {
             System.err.println(DurableFiles.explain(e));
-            return e instanceof InvalidConfigException || e instanceof Flags.UsageException
-                    ? EXIT_USAGE
-                    : EXIT_FAILURE;
+            return e instanceof InvalidConfigException ? EXIT_USAGE : EXIT_FAILURE;
         }
     }
 

@@ -6,6 +6,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.common.cli.Flags;
 
 class ManualPagesTest {
     @Test
@@ -27,10 +28,26 @@ class ManualPagesTest {
     void bashCompletesCommandsAndOptions(String typed, String offered) throws Exception {
         List<String> words = List.of(typed.split(" ", -1));
         String script =
-                ManualPages.PAGES.completion()
+                ManualPages.completion()
                         + "COMP_WORDS=(%s)\nCOMP_CWORD=%d\n_registry_haproxy\necho \"${COMPREPLY[@]}\"\n"
                                 .formatted(typed, words.size() - 1);
         Process bash = new ProcessBuilder("bash", "--norc", "-c", script).start();
         assertThat(new String(bash.getInputStream().readAllBytes()).strip()).isEqualTo(offered);
+    }
+
+    @Test
+    void everyCommandHasValidExamples() {
+        for (String command : HaproxyMain.COMMANDS.names()) {
+            assertThat(HaproxyMain.COMMANDS.examples(command))
+                    .as(command)
+                    .isNotEmpty()
+                    .allSatisfy(example -> {
+                        List<String> words = List.of(example.split(" ", -1));
+                        Flags flags = HaproxyMain.COMMANDS.flags(command);
+                        assertThat(words).startsWith(command);
+                        assertThat(flags.parse(words.subList(1, words.size()), true)).isTrue();
+                        assertThat(flags.arguments()).isEmpty();
+                    });
+        }
     }
 }

@@ -54,6 +54,9 @@ public final class ConfigLoader {
      */
     public record Report(List<String> rejected, List<String> warnings, List<String> supported) {}
 
+    /** The result of {@link #validate}. The configuration is valid if there are no errors. */
+    public record Validation(List<String> errors, List<String> warnings) {}
+
     private record Sourced<T>(T definition, String source) {}
 
     private ConfigLoader(ConfigSources sources, HostDefaults hostDefaults) {
@@ -82,6 +85,24 @@ public final class ConfigLoader {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
         return loader.services.values().stream().map(Sourced::definition).toList();
+    }
+
+    /**
+     * Validates configuration files. Files that contain nothing but service and check definitions
+     * are validated on their own. Any other files must form a complete configuration.
+     */
+    public static Validation validate(List<String> paths, String format) {
+        var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
+        try {
+            loader.readAll();
+            boolean hasDefinitions = !loader.services.isEmpty() || !loader.checks.isEmpty();
+            if (!hasDefinitions || !loader.merged.isEmpty()) {
+                loader.bind();
+            }
+        } catch (ConfigException e) {
+            return new Validation(List.of(String.valueOf(e.getMessage())), loader.warnings);
+        }
+        return new Validation(loader.errors, loader.warnings);
     }
 
     /** Returns a report on the given files that lists all errors instead of throwing the first. */
@@ -115,6 +136,10 @@ public final class ConfigLoader {
                                     "-dev", DEV_DEFAULTS.getBytes(StandardCharsets.UTF_8)));
         }
         readAll();
+        return bind();
+    }
+
+    private LoadedConfig bind() {
         var definitions =
                 new Definitions(
                         services.values().stream().map(Sourced::definition).toList(),

@@ -12,108 +12,261 @@ import java.util.stream.Collectors;
 import registry.common.os.TextFiles;
 
 /**
- * The commands of a program and their usage texts. The resource {@code commands.txt} beside its
- * class has a paragraph for each:
+ * The commands of a program and their help texts. They are read from the resource {@code
+ * commands.txt} next to the program's main class, which has one paragraph per command:
  *
  * <pre>
  * [NAME] ARGUMENTS
- * What it does. The first sentence stands in lists.
- * -option=&lt;value&gt; What the option does, as {@link Flags} reads it.
- * +NAME
+ * The description. Its first sentence is the summary in lists of commands.
+ * -flag=&lt;value&gt; The description of a flag, in the format that {@link Flags} reads.
+ * +SET
+ * $ NAME -flag=example
  * </pre>
  *
- * {@code +NAME} stands for the options of the paragraph {@code [+NAME]}. A command whose arguments
- * begin with {@code <subcommand>} is a group of those whose names begin with its own.
+ * <p>{@code +SET} includes the flags of the paragraph {@code [+SET]}. A line that starts with
+ * {@code $} is an example, written without the program name. A command whose arguments start with
+ * {@code <subcommand>} is a group that contains the commands whose names start with its name.
  */
 public final class CommandSpecs {
-    private final Map<String, Command> all = new LinkedHashMap<>();
-    private final Map<String, Supplier<String>> shared = new HashMap<>();
+    private static final String EXAMPLE_PREFIX = "$ ";
+    private static final int MAX_GROUP_EXAMPLES = 5;
+    private static final int LINE_WIDTH = 80;
 
-    private record Command(String synopsis, String purpose, String options) {}
+    private final Map<String, Command> commands = new LinkedHashMap<>();
+    private final Map<String, Supplier<String>> flagSets = new HashMap<>();
+    private final Map<String, String> flagSetTitles = new HashMap<>();
+    private final String commonFlagSet;
 
-    public CommandSpecs(Class<?> program) {
+    /**
+     * A paragraph of {@code commands.txt}.
+     *
+     * @param body the flags and examples, which are only parsed on demand to keep startup fast
+     */
+    private record Command(String arguments, String description, String body) {}
+
+    /**
+     * Reads the commands of a program.
+     *
+     * @param commonFlagSet the {@code +SET} that help texts list separately from a command's own
+     *     flags, with the description of its paragraph as the title
+     */
+    public CommandSpecs(Class<?> program, String commonFlagSet) {
+        this.commonFlagSet = commonFlagSet;
         String[] paragraphs = TextFiles.resource(program, "commands.txt").split("\n\\[", -1);
         for (int i = 1; i < paragraphs.length; i++) {
             String[] lines = paragraphs[i].strip().split("\n", 3);
-            String options = lines.length < 3 ? "" : lines[2];
+            String body = lines.length < 3 ? "" : lines[2];
             int end = lines[0].indexOf(']');
             String name = lines[0].substring(0, end);
             if (name.startsWith("+")) {
-                shared.put(name, () -> options);
+                flagSets.put(name, () -> body);
+                flagSetTitles.put(name, lines[1]);
             } else {
-                all.put(name, new Command(lines[0].substring(end + 1).strip(), lines[1], options));
+                commands.put(
+                        name, new Command(lines[0].substring(end + 1).strip(), lines[1], body));
             }
         }
     }
 
-    /** Adds options that the program lists itself: what {@code +NAME} stands for. */
-    public CommandSpecs with(String name, Supplier<String> options) {
-        shared.put(name, options);
+    /** Defines a {@code +SET} whose flags the program generates. */
+    public CommandSpecs with(String flagSet, Supplier<String> flags) {
+        flagSets.put(flagSet, flags);
         return this;
     }
 
-    /** In the order of the text. */
+    /** Returns the full names of all commands and groups, in the order of the file. */
     public Set<String> names() {
-        return all.keySet();
+        return commands.keySet();
     }
 
     public boolean isGroup(String name) {
-        return get(name).synopsis().startsWith("<subcommand>");
+        return get(name).arguments().startsWith("<subcommand>");
+    }
+
+    /**
+     * Returns the words that can follow a group.
+     *
+     * @param group the full name of a group, or "" for the top-level commands
+     */
+    public List<String> subcommands(String group) {
+        String prefix = group.isEmpty() ? "" : group + " ";
+        return names().stream()
+                .filter(name -> name.startsWith(prefix) && name.indexOf(' ', prefix.length()) < 0)
+                .map(name -> name.substring(prefix.length()))
+                .toList();
+    }
+
+    /** Returns the leading arguments that form the name of a command or group, if there are any. */
+    public List<String> commandPath(List<String> args) {
+        int length = 0;
+        while (length < args.size()
+                && commands.containsKey(String.join(" ", args.subList(0, length + 1)))) {
+            length++;
+        }
+        return args.subList(0, length);
     }
 
     private Command get(String name) {
-        return Objects.requireNonNull(all.get(name));
+        return Objects.requireNonNull(commands.get(name));
     }
 
+    /** Returns a new parser for the flags of a command. */
     public Flags flags(String name) {
-        return new Flags(expanded(get(name).options()));
+        return new Flags(expandFlags(get(name).body()));
     }
 
-    /** The options of a paragraph that commands share. */
-    Flags shared(String name) {
-        return new Flags(expanded(name));
-    }
-
-    private String expanded(String options) {
-        return options.lines()
+    private String expandFlags(String body) {
+        return body.lines()
+                .filter(line -> !line.startsWith(EXAMPLE_PREFIX))
                 .map(line ->
                         line.startsWith("+")
-                                ? expanded(Objects.requireNonNull(shared.get(line)).get())
+                                ? expandFlags(Objects.requireNonNull(flagSets.get(line)).get())
                                 : line)
                 .collect(Collectors.joining("\n"));
     }
 
-    /** A command with its arguments, and what it does. */
-    String call(String name) {
-        return (name + " " + get(name).synopsis()).stripTrailing();
+    /** Returns the descriptions of all common flags. */
+    Map<String, String> commonFlags() {
+        return new Flags(expandFlags(commonFlagSet)).descriptions();
     }
 
-    String purpose(String name) {
-        return get(name).purpose();
+    /** Returns the descriptions of the common flags that a command accepts. */
+    Map<String, String> commonFlags(String name) {
+        Map<String, String> accepted = flags(name).descriptions();
+        accepted.entrySet().retainAll(commonFlags().entrySet());
+        return accepted;
     }
 
-    /** How a command is called and what it does, with its options or subcommands. */
+    /** Returns the descriptions of a command's flags, except the common ones. */
+    Map<String, String> specificFlags(String name) {
+        Map<String, String> specific = flags(name).descriptions();
+        specific.entrySet().removeAll(commonFlags().entrySet());
+        return specific;
+    }
+
+    /**
+     * Returns the examples of a command, without the program name. For a group, returns the first
+     * example of its first few commands.
+     */
+    public List<String> examples(String name) {
+        if (isGroup(name)) {
+            return subcommands(name).stream()
+                    .flatMap(subcommand -> examples(name + " " + subcommand).stream().limit(1))
+                    .limit(MAX_GROUP_EXAMPLES)
+                    .toList();
+        }
+        return get(name)
+                .body()
+                .lines()
+                .filter(line -> line.startsWith(EXAMPLE_PREFIX))
+                .map(line -> line.substring(EXAMPLE_PREFIX.length()))
+                .toList();
+    }
+
+    /** Returns the name of a command followed by the placeholders for its arguments. */
+    String synopsis(String name) {
+        return (name + " " + get(name).arguments()).stripTrailing();
+    }
+
+    String description(String name) {
+        return get(name).description();
+    }
+
+    /** Returns the full help text of a command or group. */
     public String usage(String program, String name) {
-        List<String> below =
-                all.keySet().stream()
-                        .filter(each -> each.startsWith(name + " "))
-                        .filter(each -> each.indexOf(' ', name.length() + 1) < 0)
-                        .toList();
-        String more =
-                below.isEmpty() ? flags(name).help() : "Subcommands are:\n" + summaries(below);
-        String title = more.isEmpty() ? "" : below.isEmpty() ? "\nOptions\n" : "\n";
-        return "Usage: %s %s\n\n  %s\n%s%s"
-                .formatted(program, call(name), purpose(name), title, more);
+        var text = new StringBuilder(usageLine(program, name) + "\n\n");
+        text.append(wrap(description(name), "  "));
+        List<String> subcommands =
+                subcommands(name).stream().map(subcommand -> name + " " + subcommand).toList();
+        if (!subcommands.isEmpty()) {
+            text.append("\n\nSubcommands:\n").append(summaries(subcommands));
+        }
+        List<String> examples = examples(name);
+        if (!examples.isEmpty()) {
+            text.append("\n\nExamples:");
+            examples.forEach(example -> text.append("\n  %s %s".formatted(program, example)));
+        }
+        text.append(flagSection("Options", specificFlags(name)));
+        String commonTitle = Objects.requireNonNull(flagSetTitles.get(commonFlagSet));
+        return text.append(flagSection(commonTitle, commonFlags(name))).toString();
     }
 
-    /** A line for each of these commands. */
+    private static String flagSection(String title, Map<String, String> flags) {
+        if (flags.isEmpty()) {
+            return "";
+        }
+        var text = new StringBuilder("\n\n" + title + ":");
+        flags.forEach((flag, description) ->
+                text.append("\n  %s\n%s".formatted(flag, wrap(description, "      "))));
+        return text.toString();
+    }
+
+    /** Breaks a text into indented lines at spaces. */
+    private static String wrap(String text, String indent) {
+        int width = LINE_WIDTH - indent.length();
+        return text.replaceAll("(.{1,%d}|\\S+)(?: |$)".formatted(width), indent + "$1\n")
+                .stripTrailing();
+    }
+
+    /** Returns the synopsis, an example and a pointer to the help, to follow an argument error. */
+    public String shortUsage(String program, String name) {
+        return "%s\nExample: %s %s\n%s"
+                .formatted(
+                        usageLine(program, name),
+                        program,
+                        examples(name).getFirst(),
+                        helpHint(program + " " + name));
+    }
+
+    /** Returns the message for invalid flags. As in Go, the error is followed by "Usage:". */
+    public String flagError(String program, String name, Flags.UsageException error) {
+        return "%s\nUsage:\n  %s %s\n%s%s"
+                .formatted(
+                        error.getMessage(),
+                        program,
+                        synopsis(name),
+                        error.suggestion().isEmpty()
+                                ? ""
+                                : "Did you mean %s?\n".formatted(error.suggestion()),
+                        helpHint(program + " " + name));
+    }
+
+    /**
+     * Returns the message for an unknown command, with the most similar command if there is one.
+     *
+     * @param group the group that precedes the unknown word, or "" for a top-level command
+     */
+    public String unknownCommand(String program, String group, String word) {
+        String parent = (program + " " + group).stripTrailing();
+        String suggestion = SpellingSuggestions.of(word, subcommands(group));
+        return "Unknown command \"%s %s\".\n%s%s"
+                .formatted(
+                        parent,
+                        word,
+                        suggestion.isEmpty()
+                                ? ""
+                                : "Did you mean \"%s %s\"?\n".formatted(parent, suggestion),
+                        helpHint(parent));
+    }
+
+    /** Returns the first line of the help text of a command or group. */
+    public String usageLine(String program, String name) {
+        return "Usage: " + program + " " + synopsis(name);
+    }
+
+    /** Returns a sentence that points to the help of a command line, such as "registry kv". */
+    public static String helpHint(String command) {
+        return "Run \"%s -h\" for help.".formatted(command);
+    }
+
+    /** Returns one line per command, with the last word of its name and its summary. */
     public String summaries(Collection<String> names) {
         return names.stream()
                 .map(name ->
                         "    %-16s  %s"
                                 .formatted(
                                         name.substring(name.lastIndexOf(' ') + 1),
-                                        purpose(name).replaceFirst("\\. .*", ".")))
+                                        description(name).replaceFirst("\\. .*", ".")))
                 .collect(Collectors.joining("\n"));
     }
 }

@@ -30,7 +30,7 @@ public final class Flags {
      *     <value>}, {@code <value>...} for a repeatable flag, or {@code <pretty|json>}
      */
     private record Flag(String form, String description) {
-        private boolean isSwitch() {
+        private boolean isBoolean() {
             return form.isEmpty();
         }
 
@@ -43,8 +43,23 @@ public final class Flags {
     public static final class UsageException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
+        private final String suggestion;
+
         private UsageException(String message) {
+            this(message, "");
+        }
+
+        private UsageException(String message, String suggestion) {
             super(message, null, false, false);
+            this.suggestion = suggestion;
+        }
+
+        /**
+         * Returns the flag that the user probably meant, including its dash, or "" if there is
+         * none.
+         */
+        String suggestion() {
+            return suggestion;
         }
     }
 
@@ -89,7 +104,7 @@ public final class Flags {
             }
             String name = word.substring(word.startsWith("--") ? 2 : 1);
             if (name.isEmpty() || name.charAt(0) == '-' || name.charAt(0) == '=') {
-                throw misuse("bad flag syntax: " + word);
+                throw new UsageException("bad flag syntax: " + word);
             }
             int equals = name.indexOf('=');
             String value = equals < 0 ? null : name.substring(equals + 1);
@@ -99,13 +114,13 @@ public final class Flags {
                 if (name.equals("h") || name.equals("help")) {
                     return false;
                 }
-                throw unknown(name);
+                throw unknownFlag(name);
             }
-            if (value == null && flag.isSwitch()) {
+            if (value == null && flag.isBoolean()) {
                 value = "true";
             } else if (value == null) {
                 if (position == words.size()) {
-                    throw misuse("flag needs an argument: -" + name);
+                    throw new UsageException("flag needs an argument: -" + name);
                 }
                 value = words.get(position++);
             }
@@ -116,37 +131,30 @@ public final class Flags {
         return true;
     }
 
-    private UsageException misuse(String message) {
-        return new UsageException(message + "\nUsage:\n" + help());
-    }
-
-    private UsageException unknown(String name) {
-        String message = "flag provided but not defined: -" + name;
-        String meant = SpellingSuggestions.of(name, known.keySet());
-        return meant.isEmpty()
-                ? misuse(message)
-                : new UsageException(
-                        "%s\n%s; did you mean -%s?"
-                                .formatted(misuse(message).getMessage(), message, meant));
+    private UsageException unknownFlag(String name) {
+        String similar = SpellingSuggestions.of(name, known.keySet());
+        return new UsageException(
+                "flag provided but not defined: -" + name, similar.isEmpty() ? "" : "-" + similar);
     }
 
     private void accept(String name, Flag flag, String value) {
-        Boolean on = flag.isSwitch() ? GoBool.parse(value) : Boolean.TRUE;
+        Boolean on = flag.isBoolean() ? GoBool.parse(value) : Boolean.TRUE;
         if (on == null) {
-            throw misuse(
+            throw new UsageException(
                     "invalid boolean value \"%s\" for -%s: parse error".formatted(value, name));
         }
         if (flag.form().equals("<number>") && !isNumber(value)) {
-            throw misuse("invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
+            throw new UsageException(
+                    "invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
         }
         if (flag.form().equals("<pretty|json>") && !value.matches("pretty|json")) {
-            throw misuse("Invalid format, valid formats are: pretty, json");
+            throw new UsageException("Invalid format, valid formats are: pretty, json");
         }
         List<String> values = given.computeIfAbsent(name, unused -> new ArrayList<>());
         if (!flag.isRepeatable()) {
             values.clear();
         }
-        values.add(flag.isSwitch() ? on.toString() : value);
+        values.add(flag.isBoolean() ? on.toString() : value);
         sequence.add(Map.entry(name, value));
     }
 
@@ -251,22 +259,24 @@ public final class Flags {
         return arguments.isEmpty() ? "" : arguments.getFirst();
     }
 
-    /** The options as a usage text lists them. */
-    String help() {
-        var text = new StringBuilder();
-        descriptions()
-                .forEach((option, meaning) ->
-                        text.append("\n  %s\n     %s\n".formatted(option, meaning)));
-        return text.toString();
+    /** Returns the names of all defined flags, without dashes. */
+    public Set<String> names() {
+        return Collections.unmodifiableSet(known.keySet());
+    }
+
+    /** Returns whether a flag is defined and is not a boolean flag. */
+    public boolean takesValue(String name) {
+        Flag flag = known.get(name);
+        return flag != null && !flag.isBoolean();
     }
 
     /** Returns the description of each flag by its synopsis, such as {@code -name=<value>}. */
     Map<String, String> descriptions() {
-        Map<String, String> meanings = new LinkedHashMap<>();
+        Map<String, String> descriptions = new LinkedHashMap<>();
         known.forEach((name, flag) ->
-                meanings.put(
-                        "-" + name + (flag.isSwitch() ? "" : "=" + flag.form().replace("...", "")),
+                descriptions.put(
+                        "-" + name + (flag.isBoolean() ? "" : "=" + flag.form().replace("...", "")),
                         flag.description() + (flag.isRepeatable() ? " May be repeated." : "")));
-        return meanings;
+        return descriptions;
     }
 }

@@ -1,76 +1,52 @@
 package registry.common.cli;
 
-import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Set;
-import java.util.SortedMap;
-import java.util.SortedSet;
-import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.stream.Stream;
 import registry.common.os.TextFiles;
 
 /**
- * The manual page and the completion for bash that packages install beside a program.
+ * Generates the manual page of a program.
  *
- * @param program has the resources {@code manual.1} and {@code completion.bash}, in which
- *     {@code @COMMANDS@} stands for what is made of its commands
- * @param shared the paragraph of options that commands have in common: {@code @OPTIONS@} of the
- *     page
+ * @param program the class next to the template {@code manual.1}, in which {@code @OPTIONS@} is
+ *     replaced with the common flags and {@code @COMMANDS@} with the commands
+ * @param name the name of the program in examples
  */
-public record HelpPages(Class<?> program, CommandSpecs commands, String shared) {
-    private Stream<String> names() {
-        return commands.names().stream().filter(name -> !commands.isGroup(name));
-    }
-
-    /** In the format of man(7). */
+public record HelpPages(Class<?> program, String name, CommandSpecs commands) {
+    /** Returns the manual page in man(7) format. */
     public String manual() {
-        Map<String, String> common = commands.shared(shared).descriptions();
-        var verbs = new StringBuilder();
-        names().forEach(name -> {
-            verbs.append(".SS \"%s\"\n".formatted(escaped(commands.call(name))));
-            verbs.append(escaped(commands.purpose(name))).append('\n');
-            Map<String, String> own = new LinkedHashMap<>(commands.flags(name).descriptions());
-            own.entrySet().removeAll(common.entrySet());
-            verbs.append(options(own));
-        });
+        var sections = new StringBuilder();
+        commands.names().stream()
+                .filter(command -> !commands.isGroup(command))
+                .forEach(command -> sections.append(section(command)));
         return TextFiles.resource(program, "manual.1")
-                .replace("@OPTIONS@\n", options(common))
-                .replace("@COMMANDS@\n", verbs);
+                .replace("@OPTIONS@\n", flagList(commands.commonFlags()))
+                .replace("@COMMANDS@\n", sections);
     }
 
-    private static String options(Map<String, String> meanings) {
+    private String section(String command) {
+        var text = new StringBuilder(".SS \"%s\"\n".formatted(escape(commands.synopsis(command))));
+        text.append(escape(commands.description(command))).append('\n');
+        text.append(flagList(commands.specificFlags(command)));
+        text.append(".PP\n.EX\n");
+        commands.examples(command)
+                .forEach(example -> text.append(escape(name + " " + example)).append('\n'));
+        return text.append(".EE\n").toString();
+    }
+
+    private static String flagList(Map<String, String> flags) {
         var text = new StringBuilder();
-        meanings.forEach((option, meaning) ->
-                text.append(".TP\n.B %s\n%s\n".formatted(escaped(option), escaped(meaning))));
+        flags.forEach((flag, description) ->
+                text.append(".TP\n.B %s\n%s\n".formatted(escape(flag), escape(description))));
         return text.toString();
     }
 
-    /** A line of text that holds no request: a dot or a quote at its begin would make one. */
-    private static String escaped(String text) {
-        String plain = text.replace("\\", "\\e").replace("-", "\\-").replace("\"", "\\(dq");
-        return plain.startsWith(".") || plain.startsWith("'") ? "\\&" + plain : plain;
-    }
-
-    /** A case for each command: the words and options that may follow it. */
-    public String completion() {
-        SortedMap<String, SortedSet<String>> next = new TreeMap<>();
-        names().forEach(name -> {
-            String path = "";
-            for (String word : name.split(" ", -1)) {
-                next.computeIfAbsent(path, unused -> new TreeSet<>()).add(word);
-                path = path.isEmpty() ? word : path + " " + word;
-            }
-            Set<String> options = next.computeIfAbsent(path, unused -> new TreeSet<>());
-            commands.flags(name)
-                    .descriptions()
-                    .keySet()
-                    .forEach(option -> options.add(option.replaceAll("=.*", "")));
-        });
-        var cases = new StringBuilder();
-        next.forEach((path, words) ->
-                cases.append(
-                        "        '%s') words='%s' ;;\n".formatted(path, String.join(" ", words))));
-        return TextFiles.resource(program, "completion.bash").replace("@COMMANDS@\n", cases);
+    /** Escapes a line for roff, where a leading dot would start a request. */
+    private static String escape(String text) {
+        String escaped =
+                text.replace("\\", "\\e")
+                        .replace("-", "\\-")
+                        .replace("\"", "\\(dq")
+                        .replace("'", "\\(aq")
+                        .replace("~", "\\(ti");
+        return escaped.startsWith(".") ? "\\&" + escaped : escaped;
     }
 }

@@ -1,19 +1,14 @@
 package registry.common.cli;
 
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/**
- * Renders the help texts of a program as its command reference in {@code docs/reference}.
- *
- * @param sharedFlags the {@code +NAME} paragraph of flags that the page lists only once
- */
-public record MarkdownReference(String program, CommandSpecs commands, String sharedFlags) {
+/** Renders the help texts of a program as its command reference in {@code docs/reference}. */
+public record MarkdownReference(String program, CommandSpecs commands) {
     /** Returns the page, with the given Markdown paragraph below its title. */
     public String render(String introduction) {
-        Map<String, String> common = commands.shared(sharedFlags).descriptions();
+        Map<String, String> common = commands.commonFlags();
         var page = new StringBuilder();
         page.append(
                 "<!-- Generated from commands.txt. Do not edit this page; run `make reference`. -->\n\n");
@@ -26,19 +21,17 @@ public record MarkdownReference(String program, CommandSpecs commands, String sh
     private String section(String name, Map<String, String> common) {
         var section = new StringBuilder();
         section.append("\n%s `%s`\n\n".formatted(name.contains(" ") ? "###" : "##", name));
-        section.append(escape(commands.purpose(name))).append('\n');
+        section.append(escape(commands.description(name))).append('\n');
         if (commands.isGroup(name)) {
             return section.toString();
         }
-        section.append("\n```text\n%s %s\n```\n".formatted(program, commands.call(name)));
+        section.append("\n```text\n%s %s\n```\n".formatted(program, commands.synopsis(name)));
 
-        Map<String, String> all = commands.flags(name).descriptions();
-        Map<String, String> own = new LinkedHashMap<>(all);
-        own.entrySet().removeAll(common.entrySet());
-        section.append(table(own));
-        if (own.size() < all.size()) {
+        section.append(table(commands.specificFlags(name)));
+        Map<String, String> accepted = commands.commonFlags(name);
+        if (!accepted.isEmpty()) {
             List<String> missing =
-                    common.keySet().stream().filter(flag -> !all.containsKey(flag)).toList();
+                    common.keySet().stream().filter(flag -> !accepted.containsKey(flag)).toList();
             section.append("\nAccepts the [common flags](#common-flags)");
             if (!missing.isEmpty()) {
                 section.append(
@@ -48,7 +41,11 @@ public record MarkdownReference(String program, CommandSpecs commands, String sh
             }
             section.append(".\n");
         }
-        return section.toString();
+        List<String> examples = commands.examples(name);
+        section.append(examples.size() == 1 ? "\nExample:\n" : "\nExamples:\n")
+                .append("\n```shell\n");
+        examples.forEach(example -> section.append(program + " " + example + "\n"));
+        return section.append("```\n").toString();
     }
 
     private static String table(Map<String, String> flags) {
@@ -65,6 +62,6 @@ public record MarkdownReference(String program, CommandSpecs commands, String sh
 
     /** Escapes the characters of a plain help text that Markdown would interpret. */
     private static String escape(String text) {
-        return text.replaceAll("[\\\\<*|\\[]", "\\\\$0");
+        return text.replaceAll("[\\\\<*|~\\[]", "\\\\$0");
     }
 }

@@ -21,6 +21,10 @@ public final class SpellingSuggestions {
                 .orElse("");
     }
 
+    /**
+     * Counts the insertions, deletions, substitutions and swaps of adjacent letters between two
+     * words.
+     */
     private static int distance(String one, String other) {
         int[][] steps = new int[one.length() + 1][other.length() + 1];
         for (int i = 0; i <= one.length(); i++) {
@@ -34,6 +38,12 @@ public final class SpellingSuggestions {
                         Math.min(
                                 Math.min(steps[i - 1][j], steps[i][j - 1]) + 1,
                                 steps[i - 1][j - 1] + replaced);
+                if (i > 1
+                        && j > 1
+                        && one.charAt(i - 1) == other.charAt(j - 2)
+                        && one.charAt(i - 2) == other.charAt(j - 1)) {
+                    steps[i][j] = Math.min(steps[i][j], steps[i - 2][j - 2] + 1);
+                }
             }
         }
         return steps[one.length()][other.length()];

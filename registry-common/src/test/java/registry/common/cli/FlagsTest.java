@@ -90,7 +90,7 @@ class FlagsTest {
     void reportsErrorsWithGoMessages(String word, String message) {
         assertThatThrownBy(() -> parse(word))
                 .isInstanceOf(Flags.UsageException.class)
-                .hasMessageStartingWith(message + "\nUsage:\n\n  -data-dir=<value>\n");
+                .hasMessage(message);
     }
 
     @ParameterizedTest

@@ -1,0 +1,163 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
+
+/** Runs the CLI in a pseudo-terminal against an agent with default-deny ACLs. */
+final class TerminalIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final String TOKEN = "root";
+    private static final String BEGINNING_OF_LINE = "\u0001";
+
+    /** A key that would be split or executed if a completion script did not quote it. */
+    private static final String UNSAFE_KEY = "app/a b$(echo injected)";
+
+    private static AgentProcess agent;
+
+    @TempDir private Path directory;
+
+    @BeforeAll
+    static void startAgent() {
+        agent = AgentProcess.agent().denyByDefault("initial_management", TOKEN).start();
+        cli("services", "register", "-name=web");
+        cli("kv", "put", UNSAFE_KEY, "1");
+        await().atMost(TIMEOUT).until(() -> run("why", "web").exit() == 0);
+    }
+
+    @AfterAll
+    static void stopAgent() {
+        agent.close();
+    }
+
+    private static Launcher.Result run(String... args) {
+        List<String> command =
+                Stream.concat(Stream.of(Launcher.registry().toString()), Stream.of(args)).toList();
+        return Launcher.run(
+                command, Map.of("CONSUL_HTTP_ADDR", agent.http(), "CONSUL_HTTP_TOKEN", TOKEN), "");
+    }
+
+    private static String cli(String... args) {
+        Launcher.Result result = run(args);
+        assertThat(result.exit()).as(result.err()).isZero();
+        return result.out();
+    }
+
+    private Map<String, String> environment() {
+        return Map.of(
+                "CONSUL_HTTP_ADDR",
+                agent.http(),
+                "CONSUL_HTTP_TOKEN",
+                TOKEN,
+                "PATH",
+                Launcher.registry().getParent() + ":" + System.getenv("PATH"),
+                "HOME",
+                directory.toString(),
+                "SHELL",
+                "/bin/sh",
+                "TERM",
+                "xterm",
+                "NO_COLOR",
+                "");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = ';',
+            quoteCharacter = '`',
+            value = {
+                "bash --norc -i; source <(registry completion bash)",
+                "zsh -f -i; bindkey -e && autoload compinit && compinit -u -D && source <(registry completion zsh)",
+                "fish --no-config -i; registry completion fish | source"
+            })
+    void tabCompletesCommandsFlagsNamesAndFiles(String shell, String setup) throws IOException {
+        Files.createFile(directory.resolve("backup.snap"));
+        var builder =
+                new ProcessBuilder("script", "-qec", shell, "/dev/null")
+                        .directory(directory.toFile())
+                        .redirectErrorStream(true)
+                        .redirectOutput(directory.resolve("screen").toFile());
+        Launcher.removeConsulVariables(builder);
+        builder.environment().putAll(environment());
+        Process process = builder.start();
+        try (Writer keyboard = process.outputWriter()) {
+            keyboard.write(setup + "\r");
+            assertCompletes(keyboard, "wh\tw\t", "why", "web");
+            assertCompletes(
+                    keyboard,
+                    "catalog services -node=n\t-ta\t",
+                    "catalog",
+                    "services",
+                    "-node=n1",
+                    "-tags");
+            assertCompletes(keyboard, "kv get ap\ta\t", "kv", "get", UNSAFE_KEY);
+            assertCompletes(keyboard, "snapshot save bac\t", "snapshot", "save", "backup.snap");
+        } finally {
+            process.descendants().forEach(ProcessHandle::destroyForcibly);
+            process.destroyForcibly();
+        }
+    }
+
+    /** Types arguments for registry, then turns the line into a command that saves its words. */
+    private void assertCompletes(Writer keyboard, String typed, String... expected)
+            throws IOException {
+        Path words = directory.resolve("words");
+        Files.deleteIfExists(words);
+        keyboard.write("registry " + typed + BEGINNING_OF_LINE + "printf >words '%s\\n' \r");
+        keyboard.flush();
+        await().atMost(TIMEOUT).until(() -> Files.exists(words) && Files.size(words) > 0);
+        await().atMost(Duration.ofSeconds(10))
+                .untilAsserted(() ->
+                        assertThat(Files.readAllLines(words).stream().skip(1))
+                                .as(Files.readString(directory.resolve("screen")))
+                                .containsExactly(expected));
+    }
+
+    @Test
+    void usesColorOnlyIfStandardOutputIsTerminal() {
+        assertThat(inTerminal("registry members")).contains("\u001b[32malive\u001b[0m");
+        assertThat(inTerminal("registry members | cat")).contains("alive").doesNotContain("\u001b");
+    }
+
+    private String inTerminal(String command) {
+        return Launcher.run(List.of("script", "-qec", command, "/dev/null"), environment(), "")
+                .out();
+    }
+
+    @Test
+    void whyExitsWithUnknownForMisspelledService() {
+        assertThat(run("why", "wbe").exit()).isEqualTo(3);
+    }
+
+    @Test
+    void inspectsSnapshotAsJson() {
+        String file = directory.resolve("backup.snap").toString();
+        String saved = cli("snapshot", "save", file);
+        JsonNode json = Json.tree(cli("snapshot", "inspect", file, "-format=json").getBytes(UTF_8));
+        assertThat(saved).endsWith(" to index " + json.at("/Meta/Index").asLong() + "\n");
+        assertThat(
+                        json.path("Stats")
+                                .valueStream()
+                                .mapToLong(table -> table.path("Sum").asLong())
+                                .sum())
+                .isPositive()
+                .isEqualTo(json.path("TotalSize").asLong());
+    }
+}

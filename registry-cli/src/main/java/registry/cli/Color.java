@@ -1,0 +1,28 @@
+package registry.cli;
+
+/** The colors that highlight health states and member statuses on a terminal. */
+enum Color {
+    RED("31"),
+    GREEN("32"),
+    YELLOW("33");
+
+    private final String ansiCode;
+
+    Color(String ansiCode) {
+        this.ansiCode = ansiCode;
+    }
+
+    /** Returns the color of a state in the health summary or of a gossip member's status. */
+    static Color ofState(String state) {
+        return switch (state) {
+            case "healthy", "alive" -> GREEN;
+            case "down", "failed" -> RED;
+            default -> YELLOW;
+        };
+    }
+
+    /** Surrounds a text with the ANSI escape sequences that set and reset this color. */
+    String apply(String text) {
+        return "\u001b[" + ansiCode + "m" + text + "\u001b[0m";
+    }
+}

@@ -1,0 +1,163 @@
+package registry.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import registry.api.json.Json;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+import registry.common.os.TextFiles;
+
+/**
+ * The {@code registry completion} command. The script for each shell only passes the command line
+ * to {@code registry completion -suggest}, so all shells complete the same words, and names are
+ * read with the address, token and TLS settings of the command that is being typed.
+ */
+final class CompletionCommand {
+    private static final List<String> SHELLS = List.of("bash", "fish", "zsh");
+
+    /** The shell blocks during completion, so an unresponsive agent must not hold it for long. */
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
+
+    private final String command;
+    private final Flags flags;
+    private final AgentConnection agent;
+
+    private CompletionCommand(String command, Flags flags, AgentConnection agent) {
+        this.command = command;
+        this.flags = flags;
+        this.agent = agent;
+    }
+
+    static void run(Flags flags, Terminal terminal, AgentConnection unused) {
+        if (flags.isOn("suggest")) {
+            List<String> words = flags.arguments().isEmpty() ? List.of("") : flags.arguments();
+            String current = words.getLast();
+            candidates(words.subList(0, words.size() - 1), current, terminal).stream()
+                    .filter(candidate -> candidate.startsWith(current))
+                    // A name with control characters cannot be passed to the shell unchanged.
+                    .filter(candidate -> Terminal.printable(candidate, "").equals(candidate))
+                    .distinct()
+                    .sorted()
+                    .forEach(terminal::println);
+        } else if (SHELLS.contains(flags.argument())) {
+            terminal.println(script(flags.argument()).stripTrailing());
+        } else {
+            throw CommandException.usageError("The shell must be bash, zsh or fish.");
+        }
+    }
+
+    static String script(String shell) {
+        return TextFiles.resource(Main.class, "completion." + shell);
+    }
+
+    /**
+     * Returns the candidates for a word, including those that do not start with it. The result is
+     * empty if the preceding flags are invalid or the agent cannot be queried.
+     *
+     * @param preceding the words between the program name and the current word
+     */
+    private static List<String> candidates(
+            List<String> preceding, String current, Terminal terminal) {
+        if (!preceding.isEmpty() && preceding.getFirst().equals("help")) {
+            return Main.COMMANDS.subcommands(
+                    String.join(" ", preceding.subList(1, preceding.size())));
+        }
+        List<String> path = Main.COMMANDS.commandPath(preceding);
+        String command = String.join(" ", path);
+        List<String> args = preceding.subList(path.size(), preceding.size());
+        if (path.isEmpty() || Main.COMMANDS.isGroup(command)) {
+            return args.isEmpty() ? Main.COMMANDS.subcommands(command) : List.of();
+        }
+        Flags flags = Main.COMMANDS.flags(command);
+        try (var agent = new AgentConnection(flags, terminal)) {
+            return new CompletionCommand(command, flags, agent).complete(args, current).toList();
+        } catch (Flags.UsageException | CommandException | UncheckedIOException e) {
+            return List.of();
+        }
+    }
+
+    private Stream<String> complete(List<String> args, String current) {
+        String previous = args.isEmpty() ? "" : args.getLast();
+        if (previous.startsWith("-") && flags.takesValue(flagName(previous))) {
+            flags.parse(args.subList(0, args.size() - 1), true);
+            return flagValues(flagName(previous), current);
+        }
+        flags.parse(args, true);
+        if (!current.startsWith("-")) {
+            return flags.arguments().isEmpty() ? firstArguments(current) : Stream.empty();
+        }
+        int equals = current.indexOf('=');
+        if (equals < 0) {
+            String dashes = current.startsWith("--") ? "--" : "-";
+            return flags.names().stream().map(name -> dashes + name);
+        }
+        String flag = current.substring(0, equals);
+        return flagValues(flagName(flag), current.substring(equals + 1))
+                .map(value -> flag + "=" + value);
+    }
+
+    private static String flagName(String word) {
+        return word.replaceFirst("^--?", "");
+    }
+
+    private Stream<String> flagValues(String flag, String prefix) {
+        return switch (flag) {
+            case "format" ->
+                    command.equals("snapshot save")
+                            ? Stream.of("consul", "registry")
+                            : Stream.of("json", "pretty");
+            case "service" -> command.equals("maint") ? localServiceIds() : serviceNames();
+            case "id" -> command.equals("services deregister") ? localServiceIds() : Stream.empty();
+            case "node", "near" -> fieldValues("/v1/catalog/nodes", "Node");
+            case "key", "prefix" -> keys(prefix);
+            default -> Stream.empty();
+        };
+    }
+
+    private Stream<String> firstArguments(String prefix) {
+        return switch (command) {
+            case "completion" -> SHELLS.stream();
+            case "why" -> serviceNames();
+            case "force-leave" -> fieldValues("/v1/agent/members", "Name");
+            case "kv get", "kv put", "kv delete", "kv export", "lock" -> keys(prefix);
+            default -> Stream.empty();
+        };
+    }
+
+    private Stream<String> serviceNames() {
+        return query("/v1/catalog/services", new UrlQuery())
+                .propertyStream()
+                .map(Map.Entry::getKey);
+    }
+
+    private Stream<String> localServiceIds() {
+        return fieldValues("/v1/agent/services", "ID");
+    }
+
+    private Stream<String> fieldValues(String path, String field) {
+        return query(path, new UrlQuery()).valueStream().map(entry -> entry.path(field).asText());
+    }
+
+    /** Returns the keys with a prefix, each up to the next slash. */
+    private Stream<String> keys(String prefix) {
+        var parameters = new UrlQuery().add("keys", "").add("separator", "/");
+        return query(KvCommands.path(prefix), parameters).valueStream().map(JsonNode::asText);
+    }
+
+    /** Returns an empty result if the request is rejected or the command does not use an agent. */
+    private JsonNode query(String path, UrlQuery parameters) {
+        if (!flags.names().contains("http-addr")) {
+            return Json.mapper().missingNode();
+        }
+        // A stale read also works while the cluster has no leader.
+        Response response =
+                agent.send(
+                        "", "GET", path, parameters.add("stale", ""), new byte[0], QUERY_TIMEOUT);
+        return response.isOk() ? FastJsonParser.read(response.body()) : Json.mapper().missingNode();
+    }
+}
