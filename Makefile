@@ -95,6 +95,8 @@ fuzz: build ## fuzz the decoders with Jazzer; part of soak
 
 bench: build ## benchmark registry beside Consul
 	@dev/bench.py
+	@echo
+	@dev/bench-load.py
 
 bench-haproxy: build ## benchmark HAProxy and registry-haproxy under faults
 	@dev/bench-haproxy.sh
