@@ -61,5 +61,6 @@ class ArchitectureTest {
                                     "com.fasterxml.jackson..",
                                     "org.slf4j..",
                                     "ch.qos.logback..",
+                                    "com.google.errorprone.annotations..",
                                     "org.jspecify.."));
 }

@@ -116,10 +116,8 @@ class ArchitectureTest {
                                                     .contains(access.getTarget().getName())));
 
     @ArchTest
-    static final ArchRule onlyTransportUsesSockets =
+    static final ArchRule socketsAreLeftToTheTransport =
             noClasses()
-                    .that()
-                    .resideOutsideOfPackage("registry.server.transport..")
                     .should()
                     .dependOnClassesThat(
                             describe(

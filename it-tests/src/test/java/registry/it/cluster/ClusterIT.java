@@ -9,7 +9,6 @@ import static org.awaitility.Awaitility.await;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -181,10 +180,6 @@ final class ClusterIT {
                     String.join("", node.commandPrefix()).replaceFirst(".*=", ""));
             Thread.currentThread().join();
         }
-    }
-
-    private static Duration since(long nanos) {
-        return Duration.ofNanos(System.nanoTime() - nanos).truncatedTo(ChronoUnit.MILLIS);
     }
 
     /** Sends 200 datagrams in one direction and returns how many arrive. */

@@ -354,7 +354,7 @@ class TransportTlsTest {
         Path text = Files.writeString(dir.resolve("text"), "hello");
         assertThatThrownBy(() ->
                         new TransportTls(tlsConfig(none, file("server.pem"), file("server.key"))))
-                .hasMessageContaining("ca_file: can't read");
+                .hasMessageContaining("ca_file: failed to read");
         assertThatThrownBy(() ->
                         new TransportTls(tlsConfig(text, file("server.pem"), file("server.key"))))
                 .hasMessageContaining("ca_file");

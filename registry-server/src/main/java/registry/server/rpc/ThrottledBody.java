@@ -36,7 +36,7 @@ public final class ThrottledBody implements StreamingBody {
     @Override
     public void writeTo(OutputStream out) throws IOException {
         Thread writer = Thread.currentThread();
-        Thread guard = Thread.ofVirtual().name("state-age").start(() -> watch(writer));
+        Thread guard = Thread.ofVirtual().name("slow-reader-watchdog").start(() -> watch(writer));
         CPU_PERMITS.acquireUninterruptibly();
         try {
             var chunks = new BufferedOutputStream(new PermitReleasingStream(out), CHUNK_BYTES);
