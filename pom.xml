@@ -60,6 +60,7 @@
     <pcollections.version>5.0.0</pcollections.version>
     <protobuf.version>3.25.5</protobuf.version>
     <msgpack.version>0.9.12</msgpack.version>
+    <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
     <re2j.version>1.8</re2j.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>
@@ -251,6 +252,11 @@
         <groupId>org.msgpack</groupId>
         <artifactId>msgpack-core</artifactId>
         <version>${msgpack.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.nimbusds</groupId>
+        <artifactId>nimbus-jose-jwt</artifactId>
+        <version>${nimbus-jose-jwt.version}</version>
       </dependency>
       <dependency>
         <groupId>com.google.re2j</groupId>

@@ -311,6 +311,9 @@ client() {
         nomad)
             files=$(conda traefik) && program=$(conda nomad) || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/nomad.sh" "$program" "$files" "$RUN" ;;
+        nomad-identity)
+            program=$(conda nomad) || { missing "$1"; return; }
+            report "$1" bash "$CLIENTS/nomad-identity.sh" "$program" "$HERE/target/registry/bin/registry" "$RUN" ;;
         terraform)
             conda terraform-provider-consul >/dev/null && program=$(conda terraform) || { missing "$1"; return; }
             report "$1" bash "$CLIENTS/terraform.sh" "$program" "$WORK/conda/terraform-provider-consul/plugins" "$RUN" ;;
@@ -344,9 +347,9 @@ client() {
     esac
 }
 
-ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent datacenters consul vault nomad terraform go testutil dnsmasq unbound haproxy ansible patroni"
+ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent datacenters consul vault nomad nomad-identity terraform go testutil dnsmasq unbound haproxy ansible patroni"
 # From conda-forge.
-CONDA="datacenters consul vault nomad terraform go testutil"
+CONDA="datacenters consul vault nomad nomad-identity terraform go testutil"
 REQUESTS="python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna"
 start_agent
 for name in ${*:-$ALL}; do

@@ -57,6 +57,7 @@ const sections = {
       'Renew certificates': 'guides/renew-certificates',
       'Enable ACLs': 'guides/enable-acls',
       'Manage ACL tokens': 'guides/acl-tokens',
+      'Nomad workload identity': 'guides/nomad-workload-identity',
       'Replicate ACLs': 'guides/acl-replication',
       'Reverse proxy for the web UI': 'guides/reverse-proxy',
     },

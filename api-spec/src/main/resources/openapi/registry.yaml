@@ -2505,7 +2505,7 @@ paths:
           schema: {type: string}
         - name: authmethod
           in: query
-          description: Name of an auth method. No token matches, because auth methods are not supported.
+          description: Returns only tokens that were created by a login with this auth method.
           schema: {type: string}
       responses:
         '200':
@@ -2894,13 +2894,101 @@ paths:
       operationId: aclAuthMethods
       tags: [acl]
       summary: List auth methods
-      description: Always returns an empty list, because auth methods are not supported.
+      description: |-
+        The entries omit `Config`.
+
+        Required ACL: `acl:read`.
       responses:
         '200':
           description: Success.
           content:
             application/json:
-              schema: {type: array}
+              schema: {type: array, items: {$ref: '#/components/schemas/AclAuthMethod'}}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/auth-method:
+    put:
+      operationId: aclAuthMethodCreate
+      tags: [acl]
+      summary: Create an auth method
+      description: |-
+        Replaces an auth method that has the same name. The first auth method raises the cluster to feature level 2.
+
+        Required ACL: `acl:write`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AclAuthMethod'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclAuthMethod'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/auth-method/{name}:
+    parameters:
+      - name: name
+        in: path
+        required: true
+        description: Name of the auth method.
+        schema: {type: string}
+    get:
+      operationId: aclAuthMethodRead
+      tags: [acl]
+      summary: Read an auth method
+      description: |-
+        Required ACL: `acl:read`.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclAuthMethod'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
+    put:
+      operationId: aclAuthMethodUpdate
+      tags: [acl]
+      summary: Update an auth method
+      description: |-
+        Replaces all fields. Existing tokens are not changed.
+
+        Required ACL: `acl:write`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AclAuthMethod'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclAuthMethod'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+    delete:
+      operationId: aclAuthMethodDelete
+      tags: [acl]
+      summary: Delete an auth method
+      description: |-
+        Also deletes its binding rules and all tokens that its logins created. Returns `true` even if the auth method does not exist.
+
+        Required ACL: `acl:write`.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {type: boolean}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
         '500': {$ref: '#/components/responses/ServerError'}
@@ -2909,13 +2997,144 @@ paths:
       operationId: aclBindingRules
       tags: [acl]
       summary: List binding rules
-      description: Always returns an empty list, because binding rules are not supported.
+      description: |-
+        Required ACL: `acl:read`.
+      parameters:
+        - name: authmethod
+          in: query
+          description: Returns only the rules of this auth method.
+          schema: {type: string}
       responses:
         '200':
           description: Success.
           content:
             application/json:
-              schema: {type: array}
+              schema: {type: array, items: {$ref: '#/components/schemas/AclBindingRule'}}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/binding-rule:
+    put:
+      operationId: aclBindingRuleCreate
+      tags: [acl]
+      summary: Create a binding rule
+      description: |-
+        Required ACL: `acl:write`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AclBindingRule'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclBindingRule'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/binding-rule/{id}:
+    parameters:
+      - name: id
+        in: path
+        required: true
+        description: ID of the binding rule.
+        schema: {type: string}
+    get:
+      operationId: aclBindingRuleRead
+      tags: [acl]
+      summary: Read a binding rule
+      description: |-
+        Required ACL: `acl:read`.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclBindingRule'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
+    put:
+      operationId: aclBindingRuleUpdate
+      tags: [acl]
+      summary: Update a binding rule
+      description: |-
+        Replaces all fields except `AuthMethod`. Existing tokens are not changed.
+
+        Required ACL: `acl:write`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AclBindingRule'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclBindingRule'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+    delete:
+      operationId: aclBindingRuleDelete
+      tags: [acl]
+      summary: Delete a binding rule
+      description: |-
+        Returns `true` even if the rule does not exist.
+
+        Required ACL: `acl:write`.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {type: boolean}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/login:
+    post:
+      operationId: aclLogin
+      tags: [acl]
+      summary: Log in with a JWT
+      description: |-
+        Verifies a JWT and creates a token with the permissions of all matching binding rules. Returns 403 if the JWT is invalid or
+        the rules grant nothing. The body is limited to 32 KiB. One JWT can have 256 tokens at a time, and one auth method 20,000.
+
+        Required ACL: none.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AclLogin'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/acl/logout:
+    post:
+      operationId: aclLogout
+      tags: [acl]
+      summary: Log out
+      description: |-
+        Deletes the request's own token, which must have been created by a login.
+
+        Required ACL: none.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {type: boolean}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
         '500': {$ref: '#/components/responses/ServerError'}
@@ -2966,7 +3185,7 @@ paths:
     get:
       operationId: aclAbsentGet
       tags: [unsupported]
-      summary: Auth methods and legacy ACL endpoints
+      summary: Legacy ACL endpoints
       description: |-
         Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
@@ -2977,7 +3196,7 @@ paths:
     put:
       operationId: aclAbsentPut
       tags: [unsupported]
-      summary: Auth methods and legacy ACL endpoints
+      summary: Legacy ACL endpoints
       description: |-
         Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
@@ -2988,7 +3207,7 @@ paths:
     post:
       operationId: aclAbsentPost
       tags: [unsupported]
-      summary: Auth methods and legacy ACL endpoints
+      summary: Legacy ACL endpoints
       description: |-
         Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
@@ -2999,7 +3218,7 @@ paths:
     delete:
       operationId: aclAbsentDelete
       tags: [unsupported]
-      summary: Auth methods and legacy ACL endpoints
+      summary: Legacy ACL endpoints
       description: |-
         Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
@@ -3614,6 +3833,7 @@ components:
         NodeIdentities: {$ref: '#/components/schemas/AclNodeIdentities'}
         TemplatedPolicies: {$ref: '#/components/schemas/AclTemplatedPolicies'}
         Local: {type: boolean, description: Whether the token is valid only in this datacenter.}
+        AuthMethod: {type: string, description: Name of the auth method whose login created the token. Cannot be changed.}
         ExpirationTTL:
           type: string
           description: Lifetime of the token, from `1m` to `24h`. Accepted only when the token is created.
@@ -3622,6 +3842,76 @@ components:
         Hash: {type: string, description: Hash of the object's content.}
         CreateIndex: {type: integer, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, description: Raft index of the object's last change.}
+    AclAuthMethod:
+      type: object
+      description: A trusted issuer of JWTs, whose holders can log in to obtain a token.
+      properties:
+        Name: {type: string, description: 'Up to 128 letters, digits, hyphens and underscores. Case-insensitive.'}
+        Type: {type: string, description: Must be `jwt`.}
+        DisplayName: {type: string}
+        Description: {type: string, description: A human-readable description.}
+        MaxTokenTTL: {type: string, description: 'Lifetime of the tokens, from `1m` to `24h`. By default, they do not expire.'}
+        TokenLocality: {type: string, description: '`local` (the default), or `global` in the primary datacenter.'}
+        Config: {$ref: '#/components/schemas/AclJwtConfig'}
+        CreateIndex: {type: integer, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, description: Raft index of the object's last change.}
+    AclJwtConfig:
+      type: object
+      description: The configuration of a JWT auth method. Set exactly one of `JWKSURL` and `JWTValidationPubKeys`.
+      properties:
+        JWKSURL: {type: string, description: URL from which the leader fetches the signing keys. Redirects are not followed.}
+        JWKSCACert: {type: string, description: PEM-encoded CA certificates for `JWKSURL`. The default is the Java runtime's trust store.}
+        JWTValidationPubKeys:
+          type: array
+          items: {type: string}
+          description: PEM-encoded public keys or certificates. RSA keys need at least 2048 bits.
+        JWTSupportedAlgs:
+          type: array
+          items: {type: string}
+          description: Accepted algorithms among RS, PS and ES with 256, 384 or 512 bits. The default is `RS256`.
+        BoundIssuer: {type: string, description: Required value of the claim `iss`.}
+        BoundAudiences:
+          type: array
+          items: {type: string}
+          description: The claim `aud` must contain one of these values. If the list is empty, a JWT must have no audience.
+        ClaimMappings:
+          type: object
+          additionalProperties: {type: string}
+          description: Maps claim names or JSON pointers to the names that binding rules use as `value.NAME`.
+        ListClaimMappings:
+          type: object
+          additionalProperties: {type: string}
+          description: Maps claim names or JSON pointers to the names that selectors use as `list.NAME`.
+        ExpirationLeeway: {type: string, description: Lifetime of a JWT without `exp`. The default is `150s`.}
+        NotBeforeLeeway: {type: string, description: Lifetime of a JWT without `nbf` and `iat`. The default is `150s`.}
+        ClockSkewLeeway: {type: string, description: Tolerated clock difference. The default is `60s`. A negative value disables it.}
+    AclBindingRule:
+      type: object
+      description: A rule that grants permissions to the logins of an auth method.
+      properties:
+        ID: {type: string}
+        Description: {type: string, description: A human-readable description.}
+        AuthMethod: {type: string, description: Name of the auth method. Cannot be changed.}
+        Selector: {type: string, description: Filter expression on `value` and `list`. An empty selector matches every login.}
+        BindType: {type: string, description: '`service`, `node`, `role`, `policy` or `templated-policy`.'}
+        BindName: {type: string, description: 'Name to bind. `${value.NAME}` is replaced by the claim in lowercase.'}
+        BindVars:
+          type: object
+          description: Variables of a templated policy. They accept the same placeholders as `BindName`.
+          properties:
+            Name: {type: string}
+        CreateIndex: {type: integer, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, description: Raft index of the object's last change.}
+    AclLogin:
+      type: object
+      description: A login request.
+      properties:
+        AuthMethod: {type: string, description: Name of the auth method.}
+        BearerToken: {type: string, description: The JWT.}
+        Meta:
+          type: object
+          additionalProperties: {type: string}
+          description: Up to 1 KiB of metadata, which is appended to the token's description.
     AclPolicy:
       type: object
       description: A named set of ACL rules.

@@ -3,6 +3,7 @@ package registry.api;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import registry.api.json.SinceLevel;
 
 /**
  * An ACL token. A request that presents the secret ID has the token's permissions.
@@ -11,6 +12,7 @@ import java.util.List;
  * @param secretId the secret, which is omitted from lists. It is a UUID if the token was created
  *     through the API, and may otherwise be any string.
  * @param local whether the token is valid only in the datacenter that created it
+ * @param authMethod the auth method whose login created the token, or an empty string
  * @param expirationTime an RFC 3339 time, or an empty string if the token does not expire
  */
 public record AclToken(
@@ -20,12 +22,34 @@ public record AclToken(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<AclGrants.Link> roles,
         @JsonUnwrapped AclGrants grants,
         boolean local,
+        @SinceLevel(AclToken.AUTH_METHOD_LEVEL) @JsonInclude(JsonInclude.Include.NON_EMPTY)
+                String authMethod,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String expirationTime,
         String createTime,
         String hash,
         long createIndex,
         long modifyIndex)
         implements AclObject<AclToken> {
+    /** The feature level that introduced auth methods. */
+    public static final int AUTH_METHOD_LEVEL = 2;
+
+    /** Returns a copy with the given auth method. */
+    public AclToken withAuthMethod(String method) {
+        return new AclToken(
+                accessorId,
+                secretId,
+                description,
+                roles,
+                grants,
+                local,
+                method,
+                expirationTime,
+                createTime,
+                hash,
+                createIndex,
+                modifyIndex);
+    }
+
     /** Returns a copy with the given accessor ID, secret ID, expiration time and creation time. */
     public AclToken with(String accessor, String secret, String expires, String created) {
         return new AclToken(
@@ -35,6 +59,7 @@ public record AclToken(
                 roles,
                 grants,
                 local,
+                authMethod,
                 expires,
                 created,
                 hash,
@@ -51,6 +76,7 @@ public record AclToken(
                 roles,
                 grants,
                 local,
+                authMethod,
                 expirationTime,
                 createTime,
                 newHash,

@@ -24,6 +24,7 @@ import registry.rpc.acl.Rule;
 import registry.server.acl.AclOp;
 import registry.server.acl.AclTables;
 import registry.server.acl.StoredToken;
+import registry.server.authmethod.AuthMethodOp;
 import registry.server.state.Op;
 
 /**
@@ -43,6 +44,13 @@ final class AclImporter {
             case ACL_POLICY -> rows(type, request.path("Policies"));
             case ACL_ROLE -> rows(type, request.path("Roles"));
             case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(strings(request.path("TokenIDs")));
+            case ACL_AUTH_METHOD_DELETE ->
+                    deleteEach(
+                            strings(request.path("AuthMethodNames")),
+                            AuthMethodOp.DeleteMethod::new);
+            case ACL_BINDING_RULE_DELETE ->
+                    deleteEach(
+                            strings(request.path("BindingRuleIDs")), AuthMethodOp.DeleteRule::new);
             case ACL_POLICY_DELETE ->
                     deleteEach(strings(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
             case null, default ->

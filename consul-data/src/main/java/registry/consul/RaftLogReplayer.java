@@ -90,6 +90,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     State state() {
         apply(state.index() + 1, new SessionOp.ResetTtls(0));
         apply(state.index() + 1, AclImporter.restartExpiry(Instant.now()));
+        apply(state.index(), AuthMethodImporter.deleteOrphanedRules());
         return state;
     }
 
@@ -111,8 +112,13 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                     ACL_POLICY,
                     ACL_POLICY_DELETE,
                     ACL_ROLE,
-                    ACL_ROLE_DELETE ->
+                    ACL_ROLE_DELETE,
+                    ACL_AUTH_METHOD_DELETE,
+                    ACL_BINDING_RULE_DELETE ->
                     AclImporter.command(MessageType.of(type), request);
+            case ACL_AUTH_METHOD ->
+                    AuthMethodImporter.methods(request.path("AuthMethods"), skipped);
+            case ACL_BINDING_RULE -> AuthMethodImporter.rules(request.path("BindingRules"));
             case null, default -> {
                 MessageType.countSkipped(type, skipped);
                 yield null;

@@ -33,6 +33,9 @@ import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
 import registry.server.acl.AclObjects;
 import registry.server.acl.AclTables;
+import registry.server.authmethod.AuthMethod;
+import registry.server.authmethod.AuthMethodTables;
+import registry.server.authmethod.BindingRule;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.Instance;
 import registry.server.kv.KvTable;
@@ -100,6 +103,15 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         for (AclRole role : state.table(AclTables.ROLES).rows().values()) {
             sink.accept(MessageType.ACL_ROLE, tokenOrRole(role, role.grants(), role.hash()));
         }
+        for (AuthMethod method : state.table(AuthMethodTables.METHODS).rows().values()) {
+            SortedMap<String, @Nullable Object> row = fields(method);
+            // Consul stores the configuration as the JSON that the client sent.
+            row.put("Config", Json.mapper().convertValue(method.config(), Map.class));
+            sink.accept(MessageType.ACL_AUTH_METHOD, row);
+        }
+        for (BindingRule rule : state.table(AuthMethodTables.RULES).rows().values()) {
+            sink.accept(MessageType.ACL_BINDING_RULE, fields(rule));
+        }
         indexes();
     }
 
@@ -110,7 +122,6 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         String end = token.expirationTime();
         row.put("ExpirationTime", end.isEmpty() ? null : AclImporter.encodeTime(end));
         row.put("ExpirationTTL", 0);
-        row.put("AuthMethod", "");
         row.put("Rules", "");
         row.put("Type", "");
         return row;
@@ -293,6 +304,9 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         names.addAll(List.of("prepared-queries", "services", "sessions", "tombstones"));
         if (!state.table(AclTables.TOKENS).rows().isEmpty()) {
             names.addAll(List.of("acl-policies", "acl-roles", "acl-token-bootstrap", "acl-tokens"));
+        }
+        if (!state.table(AuthMethodTables.METHODS).rows().isEmpty()) {
+            names.addAll(List.of("acl-auth-methods", "acl-binding-rules"));
         }
         for (Instance instance : state.table(CatalogTable.INSTANCES).rows().values()) {
             names.add("service." + instance.service().service());

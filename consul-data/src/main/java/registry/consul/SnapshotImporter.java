@@ -74,6 +74,9 @@ final class SnapshotImporter {
                                 ConsulStructMapper.record(row, PreparedQuery.class));
                 case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
                         tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
+                case ACL_AUTH_METHOD ->
+                        tokens.add(AuthMethodImporter.methods(List.of(row), skipped));
+                case ACL_BINDING_RULE -> tokens.add(AuthMethodImporter.rules(List.of(row)));
                 case null, default -> MessageType.countSkipped(type, skipped);
             }
         } catch (JsonProcessingException e) {
@@ -120,7 +123,7 @@ final class SnapshotImporter {
         }
     }
 
-    /** Returns an operation that adds the tokens, policies and roles to a state. */
+    /** Returns an operation that adds all ACL objects to a state. */
     Op<?> tokens() {
         return AclImporter.all(tokens);
     }

@@ -32,6 +32,9 @@ final class AclFormatter {
         }
         lines.add(line(18, "Description", token.path("Description").asText()));
         lines.add(line(18, "Local", token.path("Local").asText()));
+        if (token.has("AuthMethod")) {
+            lines.add(line(18, "Auth Method", token.path("AuthMethod").asText()));
+        }
         lines.add(line(18, "Create Time", time(token.path("CreateTime").asText())));
         if (token.has("ExpirationTime")) {
             lines.add(line(18, "Expiration Time", time(token.path("ExpirationTime").asText())));

@@ -64,6 +64,16 @@ public final class Main {
             ACTIONS.put("acl " + kind + " read", kind::read);
             ACTIONS.put("acl " + kind + " update", kind::update);
         }
+        ACTIONS.put("acl auth-method create", AuthMethodCommands::createMethod);
+        ACTIONS.put("acl auth-method delete", AuthMethodCommands::deleteMethod);
+        ACTIONS.put("acl auth-method list", AuthMethodCommands::listMethods);
+        ACTIONS.put("acl auth-method read", AuthMethodCommands::readMethod);
+        ACTIONS.put("acl auth-method update", AuthMethodCommands::updateMethod);
+        ACTIONS.put("acl binding-rule create", AuthMethodCommands::createRule);
+        ACTIONS.put("acl binding-rule delete", AuthMethodCommands::deleteRule);
+        ACTIONS.put("acl binding-rule list", AuthMethodCommands::listRules);
+        ACTIONS.put("acl binding-rule read", AuthMethodCommands::readRule);
+        ACTIONS.put("acl binding-rule update", AuthMethodCommands::updateRule);
         ACTIONS.put("acl bootstrap", AclCommands::bootstrap);
         ACTIONS.put("acl check", AclCommands::check);
         ACTIONS.put("acl denials", AclCommands::denials);
@@ -102,11 +112,8 @@ public final class Main {
         ACTIONS.put("kv put", KvCommands::write);
         ACTIONS.put("leave", MemberCommands::leave);
         ACTIONS.put("lock", LockCommand::run);
-        ACTIONS.put(
-                "login", unsupportedFeature("method", "Error logging in", "POST", "/v1/acl/login"));
-        ACTIONS.put(
-                "logout",
-                unsupportedFeature("", "Error destroying token", "POST", "/v1/acl/logout"));
+        ACTIONS.put("login", AuthMethodCommands::login);
+        ACTIONS.put("logout", AuthMethodCommands::logout);
         ACTIONS.put("maint", LocalAgentCommands::maintain);
         ACTIONS.put("members", MemberCommands::list);
         ACTIONS.put("monitor", LocalAgentCommands::monitor);

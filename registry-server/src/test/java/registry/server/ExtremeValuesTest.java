@@ -48,6 +48,8 @@ import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.rpc.acl.DefaultPolicy;
+import registry.server.authmethod.AuthMethod;
+import registry.server.authmethod.BindingRule;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.dedup.RejectOp;
@@ -98,6 +100,10 @@ class ExtremeValuesTest {
                     entry("PUT /v1/acl/policy/", AclPolicy.class),
                     entry("PUT /v1/acl/role", AclRole.class),
                     entry("PUT /v1/acl/role/", AclRole.class),
+                    entry("PUT /v1/acl/auth-method", AuthMethod.class),
+                    entry("PUT /v1/acl/auth-method/", AuthMethod.class),
+                    entry("PUT /v1/acl/binding-rule", BindingRule.class),
+                    entry("PUT /v1/acl/binding-rule/", BindingRule.class),
                     entry("POST /v1/internal/acl/authorize", Authorization.class),
                     entry("PUT /v1/operator/autopilot/configuration", AutopilotConfig.class),
                     entry(TxnEndpoint.APPLY.name(), Txn.class),
@@ -117,6 +123,9 @@ class ExtremeValuesTest {
                     "DELETE /v1/operator/raft/peer",
                     "POST /v1/operator/raft/transfer-leader",
                     "PUT /v1/acl/replication",
+                    // These need a signed JWT. LoginTest covers them.
+                    "POST /v1/acl/login",
+                    "POST /v1/acl/logout",
                     "GET /v1/acl/",
                     "PUT /v1/acl/",
                     "POST /v1/acl/",
@@ -147,6 +156,24 @@ class ExtremeValuesTest {
                     entry("SecretID", List.of()),
                     entry("ExpirationTime", List.of()),
                     entry("Local", List.of()),
+                    entry("AclToken.AuthMethod", List.of()),
+                    entry("AuthMethod.Name", strings("a")),
+                    entry("AuthMethod.Type", strings("jwt")),
+                    entry("MaxTokenTTL", strings("1h")),
+                    entry("TokenLocality", strings("local", "global")),
+                    entry("JWTValidationPubKeys", List.of()),
+                    entry("JWKSURL", strings("http://127.0.0.1:1/keys")),
+                    entry("JWKSCACert", List.of()),
+                    entry("JWTSupportedAlgs", List.of()),
+                    entry("BindingRule.AuthMethod", strings("a")),
+                    entry("Selector", strings("", "value.a == b")),
+                    entry("BindType", strings("service", "node", "role", "policy")),
+                    entry("BindVars", List.of()),
+                    entry(
+                            "Login.Token",
+                            List.of(
+                                    "{\"AccessorID\":\"login\",\"SecretID\":\"login\",\"AuthMethod\":\"a\"}")),
+                    entry("Login.MethodIndex", List.of("999999999")),
                     entry("Roles", List.of()),
                     entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
                     // Policies that cannot be deleted by ID must not use up all valid names.
@@ -174,6 +201,7 @@ class ExtremeValuesTest {
                     "PreparedQuery.ID",
                     "AclPolicy.ID",
                     "AclRole.ID",
+                    "BindingRule.ID",
                     "AclToken.AccessorID",
                     "Renew.ID",
                     "Delete.ID");
@@ -312,7 +340,7 @@ class ExtremeValuesTest {
     }
 
     private static String collection(ServerRoute<?> route) {
-        return route.path().replaceFirst("^(/v1/(acl/)?\\w+).*", "$1");
+        return route.path().replaceFirst("^(/v1/(acl/)?[\\w-]+).*", "$1");
     }
 
     private String name(ServerRoute<?> route) {
@@ -376,6 +404,7 @@ class ExtremeValuesTest {
     private void checkCommands(long seed) throws Exception {
         try (var _ = start(seed, true)) {
             var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
+            log.propose(new FeatureLevelOp.Raise(Features.SUPPORTED_LEVEL));
             List<CommandType<?>> types = Features.commands();
             var neverApplied = new HashSet<Class<?>>();
             types.forEach(type -> neverApplied.add(type.opClass()));

@@ -35,7 +35,7 @@ import registry.it.docs.OpenApi.Operation;
 final class OpenApiIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final Pattern VARIABLE = Pattern.compile("\\{(\\w+)}");
+    private static final Pattern VARIABLE = Pattern.compile("\\{([\\w-]+)}");
     private static final String JSON_SCHEMA = "/content/application~1json/schema";
 
     /**
@@ -66,6 +66,11 @@ final class OpenApiIT {
             aclTokenCreate | 200 | | {"ExpirationTTL":"1h"} | accessor=AccessorID
             aclTokenUpdate | 200 | | {"Roles":[{"Name":"sample"}],"ServiceIdentities":[{"ServiceName":"web"}],"NodeIdentities":[{"NodeName":"n1","Datacenter":"dc1"}]} |
             aclTokenClone | 200 | | {"Description":"clone"} |
+            aclAuthMethodCreate | 200 | | {"Name":"sample","Type":"jwt","Config":{"JWKSURL":"http://127.0.0.1:1/"}} |
+            aclAuthMethodUpdate | 200 | | {"MaxTokenTTL":"1h","TokenLocality":"local","Config":{"JWKSURL":"http://127.0.0.1:1/","BoundAudiences":["a"],"ClaimMappings":{"sub":"sub"},"ClockSkewLeeway":"5s"}} |
+            aclBindingRuleCreate | 200 | | {"AuthMethod":"sample","BindType":"service","BindName":"web"} | binding-rule=ID
+            aclBindingRuleUpdate | 200 | | {"BindType":"templated-policy","BindName":"builtin/service","BindVars":{"Name":"web"}} |
+            aclLogin | 403 | | {"AuthMethod":"sample","BearerToken":"invalid","Meta":{"a":"b"}} |
             aclAuthorize | 200 | | [{"Resource":"key","Segment":"k","Access":"read"}] |
             """;
 
@@ -73,6 +78,8 @@ final class OpenApiIT {
             """
             kvDelete | 200 | | |
             sessionDestroy | 200 | | |
+            aclBindingRuleDelete | 200 | | |
+            aclAuthMethodDelete | 200 | | |
             aclTokenDelete | 200 | | |
             aclRoleDelete | 200 | | |
             aclPolicyDelete | 200 | | |
@@ -236,7 +243,7 @@ final class OpenApiIT {
 
     /** Fills in the variables of a path. {@code {id}} is named by the preceding segment. */
     private String expand(String template) {
-        String named = template.replaceFirst("/(\\w+)/(id/)?\\{id}", "/$1/$2{$1}");
+        String named = template.replaceFirst("/([\\w-]+)/(id/)?\\{id}", "/$1/$2{$1}");
         return VARIABLE.matcher(named)
                 .replaceAll(name -> variables.getOrDefault(name.group(1), "any"));
     }

@@ -148,8 +148,18 @@ class RoutePermissionsTest {
             PUT|/v1/acl/role/|/v1/acl/role/{none}|-|acl::write|{"Name":"r"}
             DELETE|/v1/acl/role/|/v1/acl/role/{none}|-|acl::write|
             GET|/v1/acl/role/name/|/v1/acl/role/name/x|-|acl::read|
-            GET|/v1/acl/auth-methods|/v1/acl/auth-methods|-||
-            GET|/v1/acl/binding-rules|/v1/acl/binding-rules|-||
+            GET|/v1/acl/auth-methods|/v1/acl/auth-methods|-|acl::read|
+            GET|/v1/acl/auth-method/|/v1/acl/auth-method/x|-|acl::read|
+            PUT|/v1/acl/auth-method|/v1/acl/auth-method|-|acl::write|{}
+            PUT|/v1/acl/auth-method/|/v1/acl/auth-method/x|-|acl::write|{}
+            DELETE|/v1/acl/auth-method/|/v1/acl/auth-method/x|-|acl::write|
+            GET|/v1/acl/binding-rules|/v1/acl/binding-rules|-|acl::read|
+            GET|/v1/acl/binding-rule/|/v1/acl/binding-rule/{none}|-|acl::read|
+            PUT|/v1/acl/binding-rule|/v1/acl/binding-rule|-|acl::write|{}
+            PUT|/v1/acl/binding-rule/|/v1/acl/binding-rule/{none}|-|acl::write|{}
+            DELETE|/v1/acl/binding-rule/|/v1/acl/binding-rule/{none}|-|acl::write|
+            POST|/v1/acl/login|/v1/acl/login|not found||{"AuthMethod":"x"}
+            POST|/v1/acl/logout|/v1/acl/logout|not created by a login||
             GET|/v1/acl/templated-policies|/v1/acl/templated-policies|-||
             GET|/v1/acl/|/v1/acl/x|-||
             PUT|/v1/acl/|/v1/acl/x|-||

@@ -26,7 +26,6 @@ import registry.rpc.acl.AclDenials;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.Permission;
-import registry.rpc.acl.ResolvedToken;
 import registry.rpc.acl.Resource;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupTable;
@@ -56,7 +55,8 @@ public record AclEndpoint(
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
     /**
-     * The internal route with which agents resolve a request's token to a {@link ResolvedToken}.
+     * The internal route with which agents resolve a request's token to a {@link
+     * registry.rpc.acl.ResolvedToken}.
      */
     public static final ServerRoute<AclEndpoint> GRANT =
             read("ACL.Grant", null, AclEndpoint::grant);
@@ -137,8 +137,6 @@ public record AclEndpoint(
                     write("PUT", "/v1/acl/replication", AclEndpoint::acceptPrimary),
                     leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
                     leaderQuery("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
-                    leaderQuery("GET", "/v1/acl/auth-methods", AclEndpoint::emptyList),
-                    leaderQuery("GET", "/v1/acl/binding-rules", AclEndpoint::emptyList),
                     leaderQuery("GET", "/v1/acl/", AclEndpoint::unsupported),
                     leaderQuery("PUT", "/v1/acl/", AclEndpoint::unsupported),
                     leaderQuery("POST", "/v1/acl/", AclEndpoint::unsupported),
@@ -305,14 +303,10 @@ public record AclEndpoint(
         return ApiResponse.json(request, PolicyTemplates.all());
     }
 
-    ApiResponse emptyList(State state, Authorizer caller, ServerRequest request) {
-        return ApiResponse.json(request, List.of());
-    }
-
     ApiResponse unsupported(State state, Authorizer caller, ServerRequest request) {
         return LEGACY_PATHS.contains(request.name().split("/", 2)[0])
                 ? ApiResponse.text(410, "The legacy ACL API was removed in Consul 1.11")
-                : ApiResponse.text(404, "Unknown ACL endpoint. Auth methods are not supported");
+                : ApiResponse.text(404, "Unknown ACL endpoint");
     }
 
     /** A permission to check and, in the response, whether the token has it. */
@@ -355,9 +349,9 @@ public record AclEndpoint(
     }
 
     /**
-     * Serves {@code /v1/acl/tokens}, optionally filtered by {@code policy}, {@code role} or {@code
-     * servicename}. A filter by {@code authmethod} matches no token. Secrets are hidden unless the
-     * caller has {@code acl:write}.
+     * Serves {@code /v1/acl/tokens}, optionally filtered by {@code policy}, {@code role}, {@code
+     * servicename} or {@code authmethod}. Secrets are hidden unless the caller has {@code
+     * acl:write}.
      */
     private static ReadPlan tokens(ServerRequest request) {
         if (TOKEN_FILTERS.stream().filter(name -> !request.first(name).isEmpty()).count() > 1) {
@@ -375,7 +369,9 @@ public record AclEndpoint(
     }
 
     private static boolean matchesFilters(ObjectNode token, ServerRequest request) {
-        return request.first("authmethod").isEmpty()
+        String authMethod = request.first("authmethod");
+        return (authMethod.isEmpty()
+                        || authMethod.equalsIgnoreCase(token.path("AuthMethod").asText()))
                 && listContains(token, "Policies", "ID", request.first("policy"))
                 && listContains(token, "Roles", "ID", request.first("role"))
                 && listContains(

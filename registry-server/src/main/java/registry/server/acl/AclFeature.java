@@ -6,6 +6,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.AclToken;
 import registry.rpc.membership.MembershipView;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
@@ -29,6 +30,11 @@ public final class AclFeature implements Feature {
      */
     private static final class Replication {
         volatile @Nullable AclReplicator replicator;
+    }
+
+    @Override
+    public int featureLevel() {
+        return AclToken.AUTH_METHOD_LEVEL;
     }
 
     @Override

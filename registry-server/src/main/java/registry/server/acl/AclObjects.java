@@ -125,6 +125,7 @@ public final class AclObjects {
                 ROLE.resolveLinks(state, token.roles()),
                 resolveLinks(state, token.grants()),
                 token.local(),
+                token.authMethod(),
                 token.expirationTime(),
                 token.createTime(),
                 "",

@@ -131,10 +131,11 @@ public sealed interface AclOp<T> extends Op<T> {
             }
             AclToken changed =
                     token.with(
-                            token.accessorId(),
-                            old.secretId(),
-                            old.expirationTime(),
-                            old.createTime());
+                                    token.accessorId(),
+                                    old.secretId(),
+                                    old.expirationTime(),
+                                    old.createTime())
+                            .withAuthMethod(old.authMethod());
             return toJson(
                     tx, AclTables.put(tx, AclObjects.resolveLinks(tx, changed), before.deadline()));
         }

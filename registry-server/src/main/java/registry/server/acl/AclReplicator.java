@@ -277,7 +277,7 @@ public final class AclReplicator implements AutoCloseable {
      * @throws ApiException the primary's error, or {@code UNREACHABLE} if the primary is
      *     unreachable or has no leader
      */
-    ApiResponse forwardToPrimary(ServerRequest write) throws InterruptedException {
+    public ApiResponse forwardToPrimary(ServerRequest write) throws InterruptedException {
         try {
             ApiResponse written = primary.servers().call(write);
             awaitReplication(Json.tree(written.body()).path("ModifyIndex").asLong());

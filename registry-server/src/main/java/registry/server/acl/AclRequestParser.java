@@ -123,7 +123,7 @@ public final class AclRequestParser {
      *
      * @param lifetime the {@code ExpirationTTL}, or zero if it is absent
      */
-    private record TokenRequest(AclToken token, Duration lifetime) {}
+    private record TokenRequest(AclToken token, Duration lifetime, String authMethod) {}
 
     private static TokenRequest token(ServerRequest request) {
         return body(
@@ -134,18 +134,19 @@ public final class AclRequestParser {
                     if (!body.text("Rules").isEmpty()) {
                         throw ApiException.rejected("Rules cannot be specified for this token");
                     }
-                    if (!body.text("AuthMethod").isEmpty()) {
-                        throw ApiException.rejected(
-                                "AuthMethod field is disallowed outside of Login");
-                    }
+                    String authMethod = body.text("AuthMethod");
                     AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
                     body.ignore("ID", "Legacy");
-                    return new TokenRequest(token, requireNonNullElse(lifetime, Duration.ZERO));
+                    return new TokenRequest(
+                            token, requireNonNullElse(lifetime, Duration.ZERO), authMethod);
                 });
     }
 
     static Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
         TokenRequest requested = token(request);
+        if (!requested.authMethod().isEmpty()) {
+            throw ApiException.rejected("AuthMethod field is disallowed outside of Login");
+        }
         return () -> {
             Duration lifetime = lifetime(requested.token(), requested.lifetime());
             if (lifetime != null) {
@@ -156,10 +157,16 @@ public final class AclRequestParser {
     }
 
     static Supplier<AclOp<?>> updateToken(State state, ServerRequest request) {
-        AclToken token = token(request).token();
+        var parsed = token(request);
+        AclToken token = parsed.token();
         requireMatchingId(request, token.accessorId(), "Token Accessor");
         return () -> {
-            String id = requireToken(state, request).accessorId();
+            AclToken current = requireToken(state, request);
+            String id = current.accessorId();
+            if (!parsed.authMethod().isEmpty()
+                    && !parsed.authMethod().equals(current.authMethod())) {
+                throw ApiException.rejected("Cannot change AuthMethod of " + id);
+            }
             PolicyTemplates.check(token.grants());
             return new AclOp.UpdateToken(
                     token.with(id, token.secretId(), token.expirationTime(), token.createTime()));
@@ -204,6 +211,9 @@ public final class AclRequestParser {
      * source}.
      */
     private static AclOp<?> copy(AclToken source, String description) {
+        if (!source.authMethod().isEmpty()) {
+            throw ApiException.rejected("Cannot clone a token created from an auth method");
+        }
         AclToken token =
                 new AclToken(
                         "",
@@ -212,6 +222,7 @@ public final class AclRequestParser {
                         source.roles(),
                         source.grants(),
                         source.local(),
+                        "",
                         source.expirationTime(),
                         "",
                         "",

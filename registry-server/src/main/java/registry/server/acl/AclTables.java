@@ -41,12 +41,18 @@ public final class AclTables {
     private static final TableDef.SecondaryIndex<StoredToken> BY_SECRET =
             new TableDef.SecondaryIndex<>(row -> digest(row.token().secretId()));
 
+    private static final TableDef.SecondaryIndex<StoredToken> BY_AUTH_METHOD =
+            new TableDef.SecondaryIndex<>(row ->
+                    row.token().authMethod().isEmpty()
+                            ? null
+                            : Keys.fold(row.token().authMethod()));
+
     public static final TableDef<StoredToken> TOKENS =
             TableDef.of(
                             "acl-tokens",
                             StoredToken.class,
                             row -> key(row.token()),
-                            List.of(BY_SECRET))
+                            List.of(BY_SECRET, BY_AUTH_METHOD))
                     .restoredBy(
                             (row, current, offset) ->
                                     new StoredToken(
@@ -99,7 +105,7 @@ public final class AclTables {
     }
 
     /** Returns the unexpired token with the secret, or null if there is none. */
-    static @Nullable AclToken bySecret(StateView state, String secret) {
+    public static @Nullable AclToken bySecret(StateView state, String secret) {
         return state.table(TOKENS).group(BY_SECRET, digest(secret)).values().stream()
                 .filter(row -> !row.isExpired(state.time()))
                 .map(StoredToken::token)
@@ -133,7 +139,18 @@ public final class AclTables {
             AclGrants grants,
             String created) {
         return new AclToken(
-                accessorId, secretId, description, List.of(), grants, false, "", created, "", 0, 0);
+                accessorId,
+                secretId,
+                description,
+                List.of(),
+                grants,
+                false,
+                "",
+                "",
+                created,
+                "",
+                0,
+                0);
     }
 
     /** Returns the unexpired token with the lowercase AccessorID, or null if there is none. */
@@ -155,6 +172,27 @@ public final class AclTables {
                 .filter(row -> row.isExpired(time))
                 .map(row -> key(row.token()))
                 .toList();
+    }
+
+    /** Returns the number of tokens that logins with an auth method have created. */
+    public static int loginTokenCount(StateView state, String authMethod) {
+        return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).size();
+    }
+
+    /**
+     * Returns the keys of the tokens that logins with an auth method have created. It omits
+     * replicated tokens, which belong to an auth method of the primary datacenter.
+     */
+    public static List<String> loginTokenIds(StateView state, String authMethod) {
+        return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).values().stream()
+                .filter(row -> !isReplicated(state, row.token()))
+                .map(row -> key(row.token()))
+                .toList();
+    }
+
+    /** Returns whether a stored token was replicated from the primary datacenter. */
+    public static boolean isReplicated(StateView state, AclToken token) {
+        return !ReplicatedAclTable.isLocal(state, TOKENS, key(token));
     }
 
     public static OptionalLong nextDeadline(StateView state) {

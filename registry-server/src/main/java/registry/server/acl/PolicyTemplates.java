@@ -82,7 +82,7 @@ public final class PolicyTemplates {
      * @throws ApiException if a name is missing or invalid, a node identity has no datacenter, or a
      *     template is unknown
      */
-    static void check(AclGrants grants) {
+    public static void check(AclGrants grants) {
         for (ServiceIdentity identity : grants.serviceIdentities()) {
             requireName("Service identity", "service name", identity.serviceName());
         }

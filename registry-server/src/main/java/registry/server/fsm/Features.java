@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import registry.server.acl.AclFeature;
+import registry.server.authmethod.AuthMethodFeature;
 import registry.server.autopilot.AutopilotFeature;
 import registry.server.catalog.CatalogFeature;
 import registry.server.dedup.DedupFeature;
@@ -42,6 +43,7 @@ public final class Features {
                     new OperatorFeature(),
                     new UpgradeFeature(),
                     new AclFeature(),
+                    new AuthMethodFeature(),
                     new HealthSummaryFeature());
 
     /** The highest feature level that this build supports. */

@@ -50,6 +50,7 @@ public final class FieldLimits {
                     "Connect",
                     "HTTP",
                     "Header",
+                    "JWKSCACert",
                     "ScriptArgs");
     private static final Set<String> TEXT_FIELDS =
             Set.of("Output", "Notes", "Body", "Description", "Rules");

@@ -66,7 +66,7 @@ final class AclEndpointTest {
     }
 
     private static AclToken token(String description, AclGrants grants) {
-        return new AclToken("", "", description, List.of(), grants, false, "", "", "", 0, 0);
+        return new AclToken("", "", description, List.of(), grants, false, "", "", "", "", 0, 0);
     }
 
     private JsonNode write(String route, String id, Object body) {
@@ -184,6 +184,7 @@ final class AclEndpointTest {
                                 "",
                                 "",
                                 "",
+                                "",
                                 0,
                                 0));
 
@@ -278,7 +279,8 @@ final class AclEndpointTest {
     void keepsRequestedExpirationTimeAndIgnoresRequestedCreateIndex() {
         String time = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS).toString();
         var requested =
-                new AclToken("", "", "", List.of(), AclGrants.NONE, false, time, "", "", 90_000, 0);
+                new AclToken(
+                        "", "", "", List.of(), AclGrants.NONE, false, "", time, "", "", 90_000, 0);
 
         JsonNode token = create(requested);
         JsonNode updated = update(token, requested);
@@ -346,7 +348,9 @@ final class AclEndpointTest {
         var service = List.of(new AclGrants.ServiceIdentity("web", List.of()));
         create(token("with service", new AclGrants(List.of(), service, List.of(), List.of())));
         var link = List.of(new Link(role.path("ID").asText(), ""));
-        create(new AclToken("", "", "with role", link, AclGrants.NONE, false, "", "", "", 0, 0));
+        create(
+                new AclToken(
+                        "", "", "with role", link, AclGrants.NONE, false, "", "", "", "", 0, 0));
 
         assertThat(descriptions("policy=" + policy.path("ID").asText()))
                 .containsExactly("with policy");

@@ -40,6 +40,7 @@ final class AclOpTest {
                         given,
                         false,
                         "",
+                        "",
                         "now",
                         "",
                         0,
@@ -69,7 +70,8 @@ final class AclOpTest {
         Instant primaryNow = Instant.now().plus(Duration.ofHours(5));
         String end = primaryNow.plusSeconds(90).toString();
         var token =
-                new AclToken("a1", "s1", "t", List.of(), AclGrants.NONE, false, end, "", "h", 1, 1);
+                new AclToken(
+                        "a1", "s1", "t", List.of(), AclGrants.NONE, false, "", end, "", "h", 1, 1);
         var source =
                 new AclReplicationPayload(
                         "c", primaryNow, true, List.of(), List.of(), List.of(token));

@@ -63,10 +63,12 @@ final class SampleValues {
             throw new IllegalArgumentException("add a sample value for " + type.getName());
         }
         Object[] values = new Object[components.length];
+        // Fields of later levels take no number, so that they leave earlier samples unchanged.
+        int number = 0;
         for (int i = 0; i < values.length; i++) {
             SinceLevel since = components[i].getAnnotation(SinceLevel.class);
             boolean isSet = populated && (since == null || since.value() <= featureLevel);
-            values[i] = value(components[i].getAnnotatedType(), isSet ? i + 1 : 0);
+            values[i] = value(components[i].getAnnotatedType(), isSet ? ++number : 0);
         }
         try {
             var constructor =

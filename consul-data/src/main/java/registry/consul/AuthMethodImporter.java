@@ -1,0 +1,96 @@
+package registry.consul;
+
+import static registry.server.authmethod.AuthMethodTables.METHODS;
+import static registry.server.authmethod.AuthMethodTables.RULES;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import registry.api.ApiException;
+import registry.api.compat.RequestBodyDecoder;
+import registry.api.json.Json;
+import registry.server.authmethod.AuthMethod;
+import registry.server.authmethod.AuthMethodOp;
+import registry.server.authmethod.AuthMethodTables;
+import registry.server.authmethod.AuthMethodValidator;
+import registry.server.authmethod.BindingRule;
+import registry.server.state.Keys;
+import registry.server.state.Op;
+
+/**
+ * Converts the auth methods and binding rules in Consul's snapshots and Raft log to operations on
+ * the state. An auth method that the API would reject is skipped with its rules. Its tokens are
+ * kept, so that running workloads keep their access.
+ */
+final class AuthMethodImporter {
+    private AuthMethodImporter() {}
+
+    static Op<?> methods(Iterable<JsonNode> rows, Map<String, Integer> skipped)
+            throws JsonProcessingException {
+        var ops = new ArrayList<Op<?>>();
+        for (JsonNode value : rows) {
+            ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
+            String key = Keys.fold(row.path("Name").asText());
+            try {
+                AuthMethod method = decode(row);
+                AuthMethodValidator.validate(method);
+                ops.add(tx -> {
+                    tx.put(METHODS, method);
+                    tx.bumpIndex(METHODS.name());
+                    return true;
+                });
+            } catch (ApiException e) {
+                ImportReport.count(
+                        skipped, "ACL auth methods of an unsupported type or configuration");
+                // An earlier version of the method may trust an issuer that this one does not.
+                ops.add(tx -> {
+                    tx.delete(METHODS, key);
+                    return true;
+                });
+            }
+        }
+        return AclImporter.all(ops);
+    }
+
+    /**
+     * Decodes an auth method like a request. Consul stores {@code Config} as the client sent it,
+     * and a lenient decoder would silently drop a restriction such as {@code boundissuer}.
+     */
+    private static AuthMethod decode(ObjectNode row) {
+        return RequestBodyDecoder.read(
+                Json.write(row),
+                body -> {
+                    AuthMethod method = body.record(AuthMethod.class);
+                    body.ignoreRest();
+                    return method;
+                });
+    }
+
+    static Op<?> rules(Iterable<JsonNode> rows) throws JsonProcessingException {
+        var ops = new ArrayList<Op<?>>();
+        for (JsonNode row : rows) {
+            BindingRule rule = ConsulStructMapper.record(row, BindingRule.class);
+            ops.add(tx -> {
+                tx.put(RULES, rule);
+                tx.bumpIndex(RULES.name());
+                return true;
+            });
+        }
+        return AclImporter.all(ops);
+    }
+
+    /** Deletes the binding rules of skipped auth methods. Apply it after all other operations. */
+    static Op<?> deleteOrphanedRules() {
+        return tx -> {
+            for (BindingRule rule : List.copyOf(tx.table(RULES).rows().values())) {
+                if (AuthMethodTables.method(tx, rule.authMethod()) == null) {
+                    new AuthMethodOp.DeleteRule(rule.id()).apply(tx);
+                }
+            }
+            return true;
+        };
+    }
+}

@@ -1,0 +1,246 @@
+package registry.server.authmethod;
+
+import static registry.server.authmethod.AuthMethodTables.METHODS;
+import static registry.server.authmethod.AuthMethodTables.RULES;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.compat.RequestBodyDecoder;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.server.acl.AclFeature;
+import registry.server.feature.ServerContext;
+import registry.server.rpc.ReadPlan;
+import registry.server.rpc.ServerRoute;
+import registry.server.state.State;
+import registry.server.state.TableDef;
+
+/**
+ * The routes of auth methods, binding rules, login and logout. As in Consul, auth methods and
+ * binding rules belong to one datacenter and are not replicated.
+ */
+final class AuthMethodEndpoint {
+    private static final Permission READ = Permission.read(Resource.ACL, "");
+    private static final Permission WRITE = Permission.write(Resource.ACL, "");
+
+    static final List<ServerRoute<AuthMethodEndpoint>> ROUTES =
+            List.of(
+                    query("/v1/acl/auth-methods", METHODS, (state, _) -> listMethods(state)),
+                    query(
+                            "/v1/acl/auth-method/",
+                            METHODS,
+                            (state, request) ->
+                                    found(
+                                            AuthMethodTables.method(state, request.name()),
+                                            "auth method")),
+                    change("PUT", "/v1/acl/auth-method", AuthMethodEndpoint::putMethod),
+                    change("PUT", "/v1/acl/auth-method/", AuthMethodEndpoint::putMethod),
+                    change("DELETE", "/v1/acl/auth-method/", AuthMethodEndpoint::deleteMethod),
+                    query(
+                            "/v1/acl/binding-rules",
+                            RULES,
+                            AuthMethodEndpoint::listRules,
+                            "authmethod"),
+                    query(
+                            "/v1/acl/binding-rule/",
+                            RULES,
+                            (state, request) ->
+                                    found(
+                                            AuthMethodTables.rule(state, request.name()),
+                                            "binding rule")),
+                    change("PUT", "/v1/acl/binding-rule", AuthMethodEndpoint::putRule),
+                    change("PUT", "/v1/acl/binding-rule/", AuthMethodEndpoint::putRule),
+                    change("DELETE", "/v1/acl/binding-rule/", AuthMethodEndpoint::deleteRule),
+                    write(
+                            "POST",
+                            "/v1/acl/login",
+                            (endpoint, state, _, request) -> endpoint.logins.login(state, request)),
+                    write(
+                            "POST",
+                            "/v1/acl/logout",
+                            (endpoint, state, _, request) ->
+                                    endpoint.logins.logout(state, request)));
+
+    /** Performs a change and returns the body of the response. */
+    @FunctionalInterface
+    private interface Change {
+        Object apply(AuthMethodEndpoint endpoint, State state, ServerRequest request);
+    }
+
+    private final ServerContext server;
+    private final LoginHandler logins;
+
+    AuthMethodEndpoint(ServerContext server) {
+        this.server = server;
+        this.logins = new LoginHandler(server);
+    }
+
+    /** Rejects an auth method that would create global tokens in a secondary datacenter. */
+    static void requireLocalityAllowed(ServerContext server, AuthMethod method) {
+        if (method.createsGlobalTokens() && AclFeature.replicator(server) != null) {
+            throw ApiException.rejected(
+                    "Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter");
+        }
+    }
+
+    private static ServerRoute<AuthMethodEndpoint> query(
+            String path,
+            TableDef<?> table,
+            BiFunction<State, ServerRequest, Object> reader,
+            String... params) {
+        return ServerRoute.unfilteredQuery(
+                path,
+                ServerRoute.Check.needs(READ),
+                (endpoint, request) -> {
+                    endpoint.requireAclsEnabled();
+                    return ReadPlan.of(table.name(), (state, _) -> reader.apply(state, request))
+                            .uncached();
+                },
+                params);
+    }
+
+    private static ServerRoute<AuthMethodEndpoint> change(
+            String method, String path, Change change) {
+        return write(
+                method,
+                path,
+                (endpoint, state, caller, request) -> {
+                    caller.require(WRITE);
+                    return ApiResponse.json(request, change.apply(endpoint, state, request));
+                });
+    }
+
+    private static ServerRoute<AuthMethodEndpoint> write(
+            String method, String path, ServerRoute.Handler<AuthMethodEndpoint> handler) {
+        return ServerRoute.write(
+                method,
+                path,
+                (endpoint, state, caller, request) -> {
+                    endpoint.requireAclsEnabled();
+                    if (!endpoint.server.consensus().isReadyLeader()) {
+                        throw ApiException.noLeader();
+                    }
+                    return handler.handle(endpoint, state, caller, request);
+                });
+    }
+
+    private void requireAclsEnabled() {
+        if (!server.config().acl().enabled()) {
+            throw new ApiException(ApiException.Kind.ACL_DISABLED, "ACL support disabled");
+        }
+    }
+
+    private static Object found(@Nullable Object row, String kind) {
+        return row == null
+                ? ApiResponse.text(404, "Requested " + kind + " does not exist: ACL not found")
+                : row;
+    }
+
+    /** Returns all auth methods without their configuration. */
+    private static List<JsonNode> listMethods(State state) {
+        return state.table(METHODS).rows().values().stream()
+                .<JsonNode>map(
+                        method -> Json.mapper().<ObjectNode>valueToTree(method).without("Config"))
+                .toList();
+    }
+
+    private static List<BindingRule> listRules(State state, ServerRequest request) {
+        String method = request.first("authmethod");
+        return method.isEmpty()
+                ? List.copyOf(state.table(RULES).rows().values())
+                : AuthMethodTables.rulesOf(state, method);
+    }
+
+    private AuthMethod putMethod(State state, ServerRequest request) {
+        rejectUnsupported(request.body());
+        AuthMethod given =
+                RequestBodyDecoder.read(request.body(), body -> body.record(AuthMethod.class));
+        String name = request.name().isEmpty() ? given.name() : request.name();
+        if (!given.name().isEmpty() && !given.name().equalsIgnoreCase(name)) {
+            throw ApiException.badRequest(
+                    "Bad request: AuthMethod Name in URL and payload do not match");
+        }
+        AuthMethod existing = AuthMethodTables.method(state, name);
+        AuthMethod method =
+                existing == null
+                        ? given.withNameAndType(name, given.type())
+                        : given.withNameAndType(existing.name(), existing.type());
+        AuthMethodValidator.validate(method);
+        requireLocalityAllowed(server, method);
+        return server.requestProposer().propose(new AuthMethodOp.PutMethod(method));
+    }
+
+    /** Explains an unsupported type or key source, which would otherwise be an unknown field. */
+    private static void rejectUnsupported(byte[] json) {
+        RequestBodyDecoder.read(
+                json,
+                body -> {
+                    String type = body.text("Type");
+                    if (!type.isEmpty()) {
+                        AuthMethodValidator.requireSupportedType(type);
+                    }
+                    JsonNode config = body.optional("Config", JsonNode.class);
+                    if (config != null && config.has("OIDCDiscoveryURL")) {
+                        throw ApiException.rejected(
+                                "Invalid Auth Method: OIDCDiscoveryURL is not supported; set JWKSURL to the provider's jwks_uri, and BoundIssuer to its issuer");
+                    }
+                    body.ignoreRest();
+                    return type;
+                });
+    }
+
+    /** Proposes nothing for an unknown name, so that the feature level is not raised needlessly. */
+    private boolean deleteMethod(State state, ServerRequest request) {
+        String name = request.name("auth method name");
+        return AuthMethodTables.method(state, name) == null
+                || server.requestProposer().propose(new AuthMethodOp.DeleteMethod(name));
+    }
+
+    private BindingRule putRule(State state, ServerRequest request) {
+        BindingRule given =
+                RequestBodyDecoder.read(request.body(), body -> body.record(BindingRule.class));
+        boolean create = request.name().isEmpty();
+        if (!given.id().isEmpty() && !given.id().equalsIgnoreCase(request.name())) {
+            throw ApiException.badRequest(
+                    create
+                            ? "Bad request: Cannot specify the ID when creating a new binding rule"
+                            : "Bad request: BindingRule ID in URL and payload do not match");
+        }
+        BindingRule rule =
+                create
+                        ? given.withIdAndMethod(UUID.randomUUID().toString(), given.authMethod())
+                        : replacement(state, request.name(), given);
+        AuthMethod method = AuthMethodTables.method(state, rule.authMethod());
+        if (method == null) {
+            throw AuthMethodOp.PutRule.unknownMethod(rule.authMethod());
+        }
+        Bindings.validate(state, server.config().datacenter(), rule, method.config());
+        return server.requestProposer().propose(new AuthMethodOp.PutRule(rule, create));
+    }
+
+    private static BindingRule replacement(State state, String id, BindingRule given) {
+        BindingRule existing = AuthMethodTables.rule(state, id);
+        if (existing == null) {
+            throw AuthMethodOp.PutRule.unknownRule(id);
+        }
+        if (!given.authMethod().isEmpty()
+                && !given.authMethod().equalsIgnoreCase(existing.authMethod())) {
+            throw ApiException.rejected("the AuthMethod field of a Binding Rule is immutable");
+        }
+        return given.withIdAndMethod(existing.id(), existing.authMethod());
+    }
+
+    private boolean deleteRule(State state, ServerRequest request) {
+        String id = request.name("binding rule ID");
+        return AuthMethodTables.rule(state, id) == null
+                || server.requestProposer().propose(new AuthMethodOp.DeleteRule(id));
+    }
+}

@@ -1,0 +1,128 @@
+package registry.server.authmethod;
+
+import static registry.server.authmethod.AuthMethodTables.METHODS;
+import static registry.server.authmethod.AuthMethodTables.RULES;
+
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclTables;
+import registry.server.state.Keys;
+import registry.server.state.Op;
+import registry.server.state.StateView;
+import registry.server.state.Tx;
+
+/** The commands that change auth methods and binding rules, and that create login tokens. */
+public sealed interface AuthMethodOp<R> extends Op<R> {
+    /** Creates or replaces an auth method, and returns it. */
+    record PutMethod(AuthMethod method) implements AuthMethodOp<AuthMethod> {
+        @Override
+        public AuthMethod apply(Tx tx) {
+            AuthMethod existing = AuthMethodTables.method(tx, method.name());
+            long created = existing == null ? tx.index() : existing.createIndex();
+            AuthMethod stored = method.withIndexes(created, tx.index());
+            tx.put(METHODS, stored);
+            tx.bumpIndex(METHODS.name());
+            return stored;
+        }
+    }
+
+    /** Deletes an auth method together with its binding rules and its tokens. */
+    record DeleteMethod(String name) implements AuthMethodOp<Boolean> {
+        @Override
+        public Boolean apply(Tx tx) {
+            for (BindingRule rule : AuthMethodTables.rulesOf(tx, name)) {
+                new DeleteRule(rule.id()).apply(tx);
+            }
+            new AclOp.DeleteTokens(AclTables.loginTokenIds(tx, name)).apply(tx);
+            tx.delete(METHODS, Keys.fold(name));
+            tx.bumpIndex(METHODS.name());
+            return true;
+        }
+    }
+
+    /** Creates or replaces a binding rule, and returns it. */
+    record PutRule(BindingRule rule, boolean create) implements AuthMethodOp<BindingRule> {
+        @Override
+        public BindingRule apply(Tx tx) {
+            if (AuthMethodTables.method(tx, rule.authMethod()) == null) {
+                throw unknownMethod(rule.authMethod());
+            }
+            BindingRule existing = AuthMethodTables.rule(tx, rule.id());
+            if (existing == null && !create) {
+                throw unknownRule(rule.id());
+            }
+            long created = existing == null ? tx.index() : existing.createIndex();
+            BindingRule stored = rule.withIndexes(created, tx.index());
+            tx.put(RULES, stored);
+            tx.bumpIndex(RULES.name());
+            return stored;
+        }
+
+        static ApiException unknownMethod(String name) {
+            return ApiException.rejected("cannot find auth method with name \"%s\"", name);
+        }
+
+        static ApiException unknownRule(String id) {
+            return ApiException.rejected("cannot find binding rule %s", id);
+        }
+    }
+
+    record DeleteRule(String id) implements AuthMethodOp<Boolean> {
+        @Override
+        public Boolean apply(Tx tx) {
+            tx.delete(RULES, Keys.fold(id));
+            tx.bumpIndex(RULES.name());
+            return true;
+        }
+    }
+
+    /**
+     * Creates the token of a verified login, and returns it as JSON.
+     *
+     * <p>The accessor IDs of all tokens that were created with the same JWT start with the same
+     * {@link #JWT_PREFIX_LENGTH} characters. This limits the tokens of one JWT without a further
+     * table, so that replaying one JWT cannot use up the limit of the whole auth method.
+     *
+     * @param lifetimeMillis 0 if the token does not expire
+     * @param methodIndex the modify index of the auth method that verified the JWT
+     */
+    record Login(AclToken token, long lifetimeMillis, long methodIndex)
+            implements AuthMethodOp<String> {
+        static final int MAX_TOKENS_PER_METHOD = 20_000;
+        static final int MAX_TOKENS_PER_JWT = 256;
+
+        /** The length of the first two groups of a UUID. */
+        static final int JWT_PREFIX_LENGTH = 13;
+
+        @Override
+        public String apply(Tx tx) {
+            requireAllowed(tx);
+            return new AclOp.CreateToken(token, lifetimeMillis).apply(tx);
+        }
+
+        /** Throws an {@link ApiException} if the auth method has changed or a limit is reached. */
+        void requireAllowed(StateView state) {
+            String name = token.authMethod();
+            AuthMethod method = AuthMethodTables.method(state, name);
+            if (method == null || method.modifyIndex() > methodIndex) {
+                throw ApiException.rejected(
+                        "auth method \"%s\" changed during the login; log in again", name);
+            }
+            if (AclTables.loginTokenCount(state, name) >= MAX_TOKENS_PER_METHOD) {
+                throw limitReached("auth method \"" + name + '"', MAX_TOKENS_PER_METHOD);
+            }
+            String id = AclTables.key(token);
+            String prefix = id.substring(0, Math.min(id.length(), JWT_PREFIX_LENGTH));
+            if (state.table(AclTables.TOKENS).viewBelow(prefix).size() >= MAX_TOKENS_PER_JWT) {
+                throw limitReached("this JWT", MAX_TOKENS_PER_JWT);
+            }
+        }
+
+        private static ApiException limitReached(String owner, int limit) {
+            return ApiException.rejected(
+                    "%s has reached the limit of %d tokens; log out or delete unused tokens, or set MaxTokenTTL on the auth method",
+                    owner, limit);
+        }
+    }
+}

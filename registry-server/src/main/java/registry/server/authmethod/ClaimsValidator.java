@@ -1,0 +1,81 @@
+package registry.server.authmethod;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks the issuer, audience and validity period of a JWT (RFC 7519, section 4.1), with Consul's
+ * defaults for missing claims.
+ */
+final class ClaimsValidator {
+    private static final Duration DEFAULT_LEEWAY = Duration.ofSeconds(150);
+    private static final Duration DEFAULT_CLOCK_SKEW = Duration.ofSeconds(60);
+
+    private ClaimsValidator() {}
+
+    /** Throws a FORBIDDEN {@link registry.api.ApiException} if the claims are not acceptable. */
+    static void validate(JwtConfig config, JsonNode claims, Instant now) {
+        if (!config.boundIssuer().isEmpty()
+                && !config.boundIssuer().equals(claims.path("iss").textValue())) {
+            throw Denials.of("the JWT's issuer (iss) does not match BoundIssuer");
+        }
+        validateAudience(config.boundAudiences(), claims.path("aud"));
+        validatePeriod(config, claims, now.getEpochSecond());
+    }
+
+    /** A JWT with an audience is meant for another service unless the auth method binds it. */
+    private static void validateAudience(List<String> bound, JsonNode claim) {
+        List<JsonNode> audiences =
+                (claim.isArray() ? claim.valueStream() : Stream.of(claim))
+                        .filter(audience -> !audience.isMissingNode())
+                        .toList();
+        boolean matches =
+                audiences.stream()
+                        .anyMatch(audience ->
+                                audience.isTextual() && bound.contains(audience.textValue()));
+        if (!matches && !(bound.isEmpty() && audiences.isEmpty())) {
+            throw Denials.of("the JWT's audience (aud) does not match BoundAudiences");
+        }
+    }
+
+    /** Uses floating point, because dates may have fractions and must not overflow. */
+    private static void validatePeriod(JwtConfig config, JsonNode claims, double now) {
+        double issued = date(claims, "iat");
+        double notBefore = date(claims, "nbf");
+        double expires = date(claims, "exp");
+        double start = Math.max(issued, notBefore);
+        if (!claims.has("exp")) {
+            if (start == 0) {
+                throw Denials.of("the JWT has none of the claims iat, nbf and exp");
+            }
+            expires = start + seconds(config.expirationLeeway(), DEFAULT_LEEWAY);
+        } else if (start == 0) {
+            start = expires - seconds(config.notBeforeLeeway(), DEFAULT_LEEWAY);
+        }
+        double skew = seconds(config.clockSkewLeeway(), DEFAULT_CLOCK_SKEW);
+        if (now - skew >= expires) {
+            throw Denials.of("the JWT has expired");
+        }
+        if (now + skew < start) {
+            throw Denials.of("the JWT is not valid yet");
+        }
+    }
+
+    /** Returns a date in seconds since the epoch, or 0 if the claim is missing. */
+    private static double date(JsonNode claims, String name) {
+        JsonNode date = claims.path(name);
+        if (!date.isMissingNode() && !(date.isNumber() && Double.isFinite(date.doubleValue()))) {
+            throw Denials.of("the JWT's claim " + name + " is not a number");
+        }
+        return date.doubleValue();
+    }
+
+    private static double seconds(@Nullable Duration configured, Duration fallback) {
+        return Math.max(
+                0, (configured == null || configured.isZero() ? fallback : configured).toSeconds());
+    }
+}

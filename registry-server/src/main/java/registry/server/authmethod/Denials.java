@@ -1,0 +1,18 @@
+package registry.server.authmethod;
+
+import registry.api.ApiException;
+
+/** Creates the errors of denied logins and logouts. */
+final class Denials {
+    private Denials() {}
+
+    /**
+     * Returns a 403 error.
+     *
+     * @param reason is shown to an unauthenticated client, so it must not contain the expected
+     *     issuer, audiences or key URL
+     */
+    static ApiException of(String reason) {
+        return new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied: " + reason);
+    }
+}

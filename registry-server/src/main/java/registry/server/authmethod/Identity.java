@@ -1,0 +1,61 @@
+package registry.server.authmethod;
+
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The mapped claims of a verified JWT, as selectors see them. A claim that the JWT lacks has no
+ * entry.
+ */
+record Identity(
+        @JsonProperty("value") Map<String, String> values,
+        @JsonProperty("list") Map<String, List<String>> lists) {
+    /**
+     * Applies the claim mappings of an auth method.
+     *
+     * @throws registry.api.ApiException FORBIDDEN if a mapped claim has an unsuitable type
+     */
+    static Identity of(JwtConfig config, JsonNode claims) {
+        var values = new HashMap<String, String>();
+        config.claimMappings()
+                .forEach((claim, target) -> {
+                    JsonNode value = find(claims, claim);
+                    if (isPresent(value)) {
+                        values.put(target, scalar(claim, value));
+                    }
+                });
+        var lists = new HashMap<String, List<String>>();
+        config.listClaimMappings()
+                .forEach((claim, target) -> {
+                    JsonNode value = find(claims, claim);
+                    if (value.isArray()) {
+                        lists.put(
+                                target,
+                                value.valueStream().map(each -> scalar(claim, each)).toList());
+                    } else if (isPresent(value)) {
+                        lists.put(target, List.of(scalar(claim, value)));
+                    }
+                });
+        return new Identity(values, lists);
+    }
+
+    private static JsonNode find(JsonNode claims, String nameOrPointer) {
+        return nameOrPointer.startsWith("/")
+                ? claims.at(nameOrPointer)
+                : claims.path(nameOrPointer);
+    }
+
+    private static boolean isPresent(JsonNode value) {
+        return !value.isMissingNode() && !value.isNull();
+    }
+
+    private static String scalar(String claim, JsonNode value) {
+        if (value.isContainerNode() || value.isNull()) {
+            throw Denials.of("claim \"" + claim + "\" is not a string, number or boolean");
+        }
+        return value.asText();
+    }
+}

@@ -1,0 +1,215 @@
+package registry.server.authmethod;
+
+import com.nimbusds.jose.JOSEException;
+import com.nimbusds.jose.JWSHeader;
+import com.nimbusds.jose.jwk.AsymmetricJWK;
+import com.nimbusds.jose.jwk.JWK;
+import com.nimbusds.jose.jwk.JWKMatcher;
+import com.nimbusds.jose.jwk.JWKSet;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.PublicKey;
+import java.security.cert.Certificate;
+import java.text.ParseException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
+
+/**
+ * The keys at the JWKS URL of an auth method. Thread-safe.
+ *
+ * <ol>
+ *   <li>A login that no cached key verifies fetches the keys again, so rotation needs no action.
+ *   <li>Keys older than {@link #REFRESH_INTERVAL} are fetched again, so a withdrawn key stops
+ *       working. If that fails, they remain usable until they reach {@link #MAX_KEY_AGE}.
+ *   <li>Unauthenticated clients trigger these fetches. Only one runs at a time, at least {@link
+ *       #MIN_FETCH_INTERVAL} after the previous one, and its duration, its size and the number of
+ *       logins that wait for it are limited.
+ * </ol>
+ */
+final class JwksCache {
+    static final Duration MIN_FETCH_INTERVAL = Duration.ofSeconds(5);
+    static final Duration REFRESH_INTERVAL = Duration.ofMinutes(5);
+    static final Duration MAX_KEY_AGE = Duration.ofHours(1);
+    static final int MAX_RESPONSE_BYTES = 256 << 10;
+
+    private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(5);
+    private static final int MAX_WAITING_LOGINS = 64;
+
+    private static final Logger log = LoggerFactory.getLogger(JwksCache.class);
+
+    private record Fetched(List<JWK> keys, long nanos) {}
+
+    private final AuthMethod method;
+    private final LongSupplier nanoTime;
+    private final Semaphore waitingLogins = new Semaphore(MAX_WAITING_LOGINS);
+    private final ReentrantLock fetchLock = new ReentrantLock();
+    private volatile @Nullable Fetched fetched;
+
+    /** The time at which the last fetch ended. Guarded by {@link #fetchLock}. */
+    private long lastAttemptNanos;
+
+    JwksCache(AuthMethod method, LongSupplier nanoTime) {
+        this.method = method;
+        this.nanoTime = nanoTime;
+        lastAttemptNanos = nanoTime.getAsLong() - MIN_FETCH_INTERVAL.toNanos();
+    }
+
+    /**
+     * Returns whether one of the keys that suit a header passes a test. May block.
+     *
+     * @throws ApiException if no keys are available, or too many logins are waiting for them
+     */
+    boolean anyMatch(JWSHeader header, Predicate<PublicKey> test) throws InterruptedException {
+        if (younger(REFRESH_INTERVAL) == null && fetchLock.tryLock()) {
+            try {
+                fetchIfDue();
+            } finally {
+                fetchLock.unlock();
+            }
+        }
+        Fetched cached = younger(MAX_KEY_AGE);
+        if (cached != null && anyMatch(cached, header, test)) {
+            return true;
+        }
+        awaitFetch();
+        Fetched latest = younger(MAX_KEY_AGE);
+        if (latest == null) {
+            throw ApiException.rejected(
+                    "failed to fetch the keys of auth method \"%s\"; see the log of the leader",
+                    method.name());
+        }
+        return !latest.equals(cached) && anyMatch(latest, header, test);
+    }
+
+    private static boolean anyMatch(Fetched fetched, JWSHeader header, Predicate<PublicKey> test) {
+        JWKMatcher matcher = JWKMatcher.forJWSHeader(header);
+        for (JWK key : fetched.keys()) {
+            if (matcher != null
+                    && matcher.matches(key)
+                    && key instanceof AsymmetricJWK asymmetric) {
+                try {
+                    PublicKey publicKey = asymmetric.toPublicKey();
+                    if (PemParser.isAcceptable(publicKey) && test.test(publicKey)) {
+                        return true;
+                    }
+                } catch (JOSEException e) {
+                    log.debug("skipped unusable JWKS key: kid={}", key.getKeyID(), e);
+                }
+            }
+        }
+        return false;
+    }
+
+    /** Returns the cached keys if they are younger than {@code age}, and otherwise null. */
+    private @Nullable Fetched younger(Duration age) {
+        Fetched current = fetched;
+        return current != null && nanoTime.getAsLong() - current.nanos() < age.toNanos()
+                ? current
+                : null;
+    }
+
+    private void awaitFetch() throws InterruptedException {
+        if (!waitingLogins.tryAcquire()) {
+            throw new ApiException(
+                    ApiException.Kind.OVERLOADED,
+                    "too many logins are waiting for signing keys, try again later");
+        }
+        try {
+            fetchLock.lockInterruptibly();
+            try {
+                fetchIfDue();
+            } finally {
+                fetchLock.unlock();
+            }
+        } finally {
+            waitingLogins.release();
+        }
+    }
+
+    private void fetchIfDue() throws InterruptedException {
+        if (nanoTime.getAsLong() - lastAttemptNanos < MIN_FETCH_INTERVAL.toNanos()) {
+            return;
+        }
+        try {
+            fetched = new Fetched(JWKSet.parse(download()).getKeys(), nanoTime.getAsLong());
+        } catch (IOException
+                | GeneralSecurityException
+                | ParseException
+                | ExecutionException
+                | TimeoutException
+                | RuntimeException e) {
+            log.warn(
+                    "failed to fetch JWKS: auth_method={} url={} error=\"{}\"",
+                    method.name(),
+                    method.config().jwksUrl(),
+                    e.toString());
+        } finally {
+            lastAttemptNanos = nanoTime.getAsLong();
+        }
+    }
+
+    /** Downloads the key set. Redirects are not followed. */
+    private String download()
+            throws IOException,
+                    GeneralSecurityException,
+                    InterruptedException,
+                    ExecutionException,
+                    TimeoutException {
+        var request = HttpRequest.newBuilder(URI.create(method.config().jwksUrl())).build();
+        HttpClient client =
+                HttpClient.newBuilder()
+                        .version(HttpClient.Version.HTTP_1_1)
+                        .sslContext(sslContext())
+                        .build();
+        try {
+            HttpResponse<String> response =
+                    client.sendAsync(
+                                    request,
+                                    BodyHandlers.limiting(
+                                            BodyHandlers.ofString(), MAX_RESPONSE_BYTES))
+                            .get(FETCH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            if (response.statusCode() != 200) {
+                throw new IOException("unexpected HTTP status " + response.statusCode());
+            }
+            return response.body();
+        } finally {
+            client.shutdownNow();
+        }
+    }
+
+    private SSLContext sslContext() throws GeneralSecurityException, IOException {
+        String caCert = method.config().jwksCaCert();
+        if (caCert.isEmpty()) {
+            return SSLContext.getDefault();
+        }
+        KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+        trusted.load(null, null);
+        for (Certificate certificate : PemParser.certificates(caCert)) {
+            trusted.setCertificateEntry("ca" + trusted.size(), certificate);
+        }
+        var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(trusted);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(null, trust.getTrustManagers(), null);
+        return context;
+    }
+}

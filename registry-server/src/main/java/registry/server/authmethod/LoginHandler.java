@@ -1,0 +1,146 @@
+package registry.server.authmethod;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.compat.RequestBodyDecoder;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
+import registry.server.acl.AclFeature;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclReplicator;
+import registry.server.acl.AclTables;
+import registry.server.dedup.DedupTable;
+import registry.server.feature.ServerContext;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/**
+ * Exchanges JWTs for ACL tokens, and deletes these tokens on logout. Runs on the leader. A login
+ * needs no token, so a rejected login must not reach the Raft log. Thread-safe.
+ */
+final class LoginHandler {
+    static final int MAX_REQUEST_BYTES = 32 << 10;
+    static final int MAX_META_BYTES = 1 << 10;
+
+    record LoginRequest(String authMethod, String bearerToken, SortedMap<String, String> meta) {}
+
+    private final ServerContext server;
+
+    /** The verifiers of the auth methods that have been used, by lowercase name. */
+    private final Map<String, JwtVerifier> verifiers = new ConcurrentHashMap<>();
+
+    LoginHandler(ServerContext server) {
+        this.server = server;
+    }
+
+    ApiResponse login(State state, ServerRequest request) throws InterruptedException {
+        if (request.body().length > MAX_REQUEST_BYTES) {
+            throw new ApiException(
+                    ApiException.Kind.TOO_LARGE,
+                    "login request is too large (%d > %d bytes)"
+                            .formatted(request.body().length, MAX_REQUEST_BYTES));
+        }
+        LoginRequest login =
+                RequestBodyDecoder.read(request.body(), body -> body.record(LoginRequest.class));
+        String description = description(login.meta());
+        AuthMethod method = AuthMethodTables.method(state, login.authMethod());
+        if (method == null) {
+            throw new ApiException(
+                    ApiException.Kind.FORBIDDEN,
+                    "ACL not found: auth method \"" + login.authMethod() + "\" not found");
+        }
+        AuthMethodEndpoint.requireLocalityAllowed(server, method);
+        JwtVerifier.Verified jwt = verifier(state, method).verify(login.bearerToken().strip());
+
+        // Fetching keys can take seconds, during which the binding rules may have changed.
+        State current = server.store().current();
+        AuthMethodOp.Login op = command(current, method, jwt, description);
+        // The retry of a login that took the last free slot must receive its stored result.
+        if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(current, id)).isEmpty()) {
+            op.requireAllowed(current);
+        }
+        JsonNode token = Json.tree(server.requestProposer().propose(op).getBytes(UTF_8));
+        return ApiResponse.json(request, token);
+    }
+
+    ApiResponse logout(State state, ServerRequest request) throws InterruptedException {
+        AclToken token = AclTables.bySecret(state, request.token());
+        if (token == null) {
+            throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+        }
+        if (token.authMethod().isEmpty()) {
+            throw Denials.of("the token was not created by a login");
+        }
+        AclReplicator replicator = AclFeature.replicator(server);
+        if (replicator != null && AclTables.isReplicated(state, token)) {
+            return replicator.forwardToPrimary(request);
+        }
+        var delete = new AclOp.DeleteTokens(List.of(AclTables.key(token)));
+        return ApiResponse.json(request, server.requestProposer().propose(delete));
+    }
+
+    private JwtVerifier verifier(State state, AuthMethod method) {
+        verifiers.keySet().removeIf(name -> AuthMethodTables.method(state, name) == null);
+        return Objects.requireNonNull(
+                verifiers.compute(
+                        Keys.fold(method.name()),
+                        (_, cached) ->
+                                cached != null && cached.config().equals(method.config())
+                                        ? cached
+                                        : new JwtVerifier(method, server.nanoTime())));
+    }
+
+    private AuthMethodOp.Login command(
+            State state, AuthMethod method, JwtVerifier.Verified jwt, String description) {
+        Identity identity = Identity.of(method.config(), jwt.claims());
+        Bindings bindings =
+                Bindings.evaluate(state, server.config().datacenter(), method.name(), identity);
+        Instant now = Instant.now();
+        Duration ttl = Objects.requireNonNullElse(method.maxTokenTtl(), Duration.ZERO);
+        var token =
+                new AclToken(
+                        accessorId(jwt.digest()),
+                        UUID.randomUUID().toString(),
+                        description,
+                        bindings.roles(),
+                        bindings.grants(),
+                        !method.createsGlobalTokens(),
+                        method.name(),
+                        ttl.isZero() ? "" : now.plus(ttl).toString(),
+                        now.toString(),
+                        "",
+                        0,
+                        0);
+        return new AuthMethodOp.Login(token, ttl.toMillis(), method.modifyIndex());
+    }
+
+    /** Returns a random UUID with the prefix that {@link AuthMethodOp.Login} counts tokens by. */
+    private static String accessorId(String jwtDigest) {
+        String prefix = jwtDigest.substring(0, 8) + "-" + jwtDigest.substring(8, 12);
+        return prefix
+                + UUID.randomUUID().toString().substring(AuthMethodOp.Login.JWT_PREFIX_LENGTH);
+    }
+
+    /** Returns the description that Consul gives to login tokens. */
+    private static String description(SortedMap<String, String> meta) {
+        byte[] json = Json.write(meta);
+        if (json.length > MAX_META_BYTES) {
+            throw ApiException.badRequest(
+                    "Invalid Meta: too long (%d > %d bytes)", json.length, MAX_META_BYTES);
+        }
+        return "token created via login" + (meta.isEmpty() ? "" : ": " + new String(json, UTF_8));
+    }
+}
