@@ -70,7 +70,7 @@ public record ConsulAgentStateReader(
         if (!Files.isDirectory(directory)) {
             return read;
         }
-        // Skip the temporary files that Consul renames when a write is complete.
+        // Skip temporary files, which belong to incomplete writes.
         try (DirectoryStream<Path> files =
                 Files.newDirectoryStream(
                         directory,
@@ -78,8 +78,8 @@ public record ConsulAgentStateReader(
             for (Path file : files) {
                 try {
                     JsonNode json = Json.tree(Files.readAllBytes(file));
-                    // Skip definitions from configuration files, which are loaded from those
-                    // files.
+                    // Skip definitions that came from configuration files, because the agent loads
+                    // those files itself.
                     ObjectNode body =
                             text(json, "Source").equals("local") ? null : reader.apply(json);
                     if (body != null) {

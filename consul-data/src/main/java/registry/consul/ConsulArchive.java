@@ -69,8 +69,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
                     sums.put(name, HexFormat.of().formatHex(digest.digest()));
                 }
             } finally {
-                // Read up to the gzip checksum. If the file is damaged, that error replaces any
-                // error about its content.
+                // Read to the end to verify the gzip checksum. A checksum error replaces any error
+                // about the content, because it is the root cause.
                 in.transferTo(OutputStream.nullOutputStream());
             }
         } catch (EOFException e) {

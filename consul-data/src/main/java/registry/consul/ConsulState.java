@@ -35,7 +35,7 @@ import registry.server.state.StateCodec;
 public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     SnapshotMeta meta();
 
-    /** Returns the uncompressed size of the snapshot's rows. */
+    /** Returns the uncompressed size of the snapshot's rows, in bytes. */
     long bytes();
 
     void rows(StateFile.Visitor visitor) throws IOException;
@@ -100,10 +100,10 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Converts the data to the registry's state. Unsupported data is skipped and counted in the
-     * report.
+     * Converts the data to the registry's state. Unsupported data is skipped and, except for
+     * Consul's internal data, counted in the report.
      *
-     * @param datacenter the datacenter of nodes that name none
+     * @param datacenter the datacenter to assign to nodes without one
      * @throws IOException if the data is unreadable or too large for the heap
      */
     default Imported convert(String datacenter) throws IOException {

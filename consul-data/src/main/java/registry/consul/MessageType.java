@@ -5,7 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The types of the rows in Consul's snapshots and of the commands in its log. The ordinal is the
- * type byte that precedes each. The titles are those that {@code consul snapshot inspect} prints.
+ * type byte that precedes each row or command. The titles match the output of {@code consul
+ * snapshot inspect}.
  */
 enum MessageType {
     REGISTER("Register"),

@@ -12,8 +12,8 @@ import org.msgpack.core.MessageUnpacker;
 
 /**
  * Decodes Consul's MessagePack into JSON trees with the field names of the HTTP API. Consul encodes
- * strings and byte arrays with the same format. Data that is not valid UTF-8, and the value of a
- * key, is decoded as bytes.
+ * strings and byte arrays with the same format. This class decodes KV values and invalid UTF-8 as
+ * bytes, and all other such data as strings.
  */
 final class MsgpackDecoder {
     private static final int MAX_DEPTH = 64;
@@ -25,8 +25,8 @@ final class MsgpackDecoder {
     /**
      * Reads the next value.
      *
-     * @param isKvEntry whether the value is a key-value entry. The value of a {@code DirEnt} field
-     *     always is one.
+     * @param isKvEntry whether the value is a KV entry. Nested {@code DirEnt} fields are treated as
+     *     KV entries regardless of this flag.
      */
     static JsonNode read(MessageUnpacker in, boolean isKvEntry) throws IOException {
         return read(in, isKvEntry, 0);

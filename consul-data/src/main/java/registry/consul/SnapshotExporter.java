@@ -296,8 +296,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     /**
-     * Writes the last-modified index of each table, for which the index of the whole state is an
-     * upper bound.
+     * Writes the last-modified index of each table. The index of the whole state is used for all
+     * tables, because it is an upper bound.
      */
     private void indexes() throws IOException {
         Set<String> names = new TreeSet<>(List.of("checks", "coordinates", "kvs", "nodes"));

@@ -12,9 +12,14 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
 
 /**
- * The {@code status} command, which prints the controller's last report. It exits with 1 if HAProxy
- * is not responding, there is no report, or the report shows a problem or that HAProxy is out of
- * sync.
+ * The {@code status} command, which prints the controller's last report. It exits with 1 in any of
+ * these cases:
+ *
+ * <ul>
+ *   <li>HAProxy is not responding.
+ *   <li>There is no report, or the report contains a problem.
+ *   <li>A backend has missing or extra servers, or all instances of a service were skipped.
+ * </ul>
  */
 final class StatusCommand {
     private StatusCommand() {}

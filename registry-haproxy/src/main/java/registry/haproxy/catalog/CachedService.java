@@ -49,15 +49,15 @@ final class CachedService {
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * The index recorded when the registry has gone back to an older state that has no instances.
-     * It is the largest unsigned value, so later empty responses are not mistaken for
-     * deregistrations either.
+     * The index that is recorded when the registry has reverted to an older state without
+     * instances. It is the largest unsigned value, so later empty responses also count as data loss
+     * instead of deregistration.
      */
     private static final long DATA_LOST_INDEX = -1;
 
     /**
-     * The query and the settings that produced these instances, used to detect a configuration
-     * change.
+     * The query and the settings that produced these instances. A different value indicates a
+     * configuration change.
      */
     final String query;
 

@@ -143,8 +143,9 @@ public record HealthResponse(
     }
 
     /**
-     * Returns the writer and the invalid entries, which are reported as skipped. The choice does
-     * not depend on whether a host name resolves, because that differs by host.
+     * Returns the entry of the writer, if there is one, and the invalid entries, which the caller
+     * reports as skipped. The choice of the writer ignores whether host names resolve, because
+     * controllers on different hosts may get different DNS results.
      */
     private static List<JsonNode> withoutStandbys(List<JsonNode> entries, ServiceConfig service) {
         Map<Boolean, List<JsonNode>> byValidity =
@@ -180,8 +181,9 @@ public record HealthResponse(
     }
 
     /**
-     * Returns a copy in which every address in {@code all}, the response to a query without
-     * selectors, is added to {@link #unselected}.
+     * Returns a copy with every address in {@code all} added to {@link #unselected}.
+     *
+     * @param all the response to the same query without selectors
      */
     HealthResponse withUnselected(HealthResponse all) {
         Set<Endpoint> rest = new HashSet<>(unselected);
@@ -207,8 +209,14 @@ public record HealthResponse(
     }
 
     /**
-     * Converts a valid entry. Returns empty if the instance is unhealthy or does not match the
-     * service's {@code meta} selector.
+     * Converts a valid entry to a server. An instance in maintenance is returned as draining.
+     * Returns empty if any of these applies:
+     *
+     * <ul>
+     *   <li>The instance does not match the service's {@code meta} selector.
+     *   <li>A check other than a maintenance check is critical.
+     *   <li>A check has a warning, and the service is configured with {@code health: passing}.
+     * </ul>
      */
     private static Optional<DesiredServer> toDesiredServer(
             JsonNode entry, Endpoint endpoint, String name, ServiceConfig service) {

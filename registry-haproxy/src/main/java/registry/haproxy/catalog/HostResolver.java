@@ -26,8 +26,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * Resolves the host names of one service's instances periodically with the system resolver. A
- * failed lookup keeps the last address. Lookups run in the background, so a slow name server does
- * not block updates from the registry. Thread-safe.
+ * failed lookup keeps the last address. Lookups run in the background, and {@link #track} waits up
+ * to 500 ms for new names, so a slow name server delays an update from the registry by at most that
+ * long. Thread-safe.
  */
 final class HostResolver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostResolver.class);
@@ -35,14 +36,17 @@ final class HostResolver implements AutoCloseable {
     private static final Duration FIRST_LOOKUP_TIMEOUT = Duration.ofMillis(500);
     private static final int MAX_CONCURRENT_LOOKUPS = 8;
 
-    /** A lookup blocks in native code, where it would pin the carrier of a virtual thread. */
+    /**
+     * Platform threads for lookups, because a lookup blocks in native code and would pin the
+     * carrier of a virtual thread.
+     */
     private static final ExecutorService LOOKUP_THREADS =
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().name("host-resolver").daemon().factory());
 
     /**
-     * The order of preference for addresses: IPv4 first, and independent of the order of the DNS
-     * records.
+     * The order of preference for addresses: IPv4 first, then the lowest address. The choice
+     * therefore does not depend on the order of the DNS records.
      */
     private static final Comparator<InetAddress> PREFERENCE =
             Comparator.<InetAddress>comparingInt(address -> address.getAddress().length)
@@ -78,8 +82,8 @@ final class HostResolver implements AutoCloseable {
     }
 
     /**
-     * Resolves exactly these names from now on, and waits briefly for the first lookup of each new
-     * name.
+     * Replaces the set of tracked names. Blocks for up to 500 ms until the first lookup of each new
+     * name has completed.
      */
     void track(Set<String> names) throws InterruptedException {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

@@ -13,7 +13,10 @@ import registry.haproxy.config.LogSanitizer;
  * @param host an IP address, or a host name if the service allows host names
  */
 record InstanceAddress(String host, int port) {
-    /** The last label starts with a letter, because resolvers read "10.1" as an IP address. */
+    /**
+     * A valid host name. The last label must start with a letter, because resolvers read "10.1" as
+     * an IP address.
+     */
     private static final Pattern HOSTNAME =
             Pattern.compile("(?=.{1,254}$)([\\w-]{1,63}\\.)*[A-Za-z][\\w-]{0,62}\\.?");
 

@@ -55,7 +55,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     @GuardedBy("this")
     private @Nullable Response lastResponse;
 
-    /** A response with instances, which is not parsed again when a query times out unchanged. */
+    /**
+     * A parsed response that has instances. It is reused when a blocking query returns the same
+     * response again.
+     */
     private record Parsed(long index, int bodyHash, HealthResponse health) {}
 
     private @Nullable Parsed lastParsed;
@@ -68,7 +71,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /**
      * The entries of a health response.
      *
-     * @param unfiltered the entries without the service's selectors; only read if nothing matches
+     * @param unfiltered the result of the same query without the service's selectors; requested
+     *     only if {@code entries} has no usable or failing instance
      */
     private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
 

@@ -7,10 +7,10 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * Orders the passing instances of a {@code single_writer} service. The first one is the writer.
  *
- * <p>The order depends only on Raft indexes in the health response, so every {@code
- * registry-haproxy} gets the same result regardless of its clock, its start time and the responses
- * that it has missed. An instance that becomes eligible has a higher index than all others, so it
- * never replaces the current writer.
+ * <p>Instances are ordered by the Raft index at which they became eligible, and then by node name
+ * and service ID. These values come from the health response, so all controllers choose the same
+ * writer regardless of their clocks, start times and missed responses. An instance that becomes
+ * eligible later has a higher index, so it does not replace the current writer.
  */
 final class WriterOrder {
     private WriterOrder() {}

@@ -198,10 +198,13 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns this template with a place for sections that must not inherit the user's defaults.
-     * The directive {@code @isolated} is put before the first {@code defaults} section, where
-     * another one affects no other section. If there is no such place, {@code @internal} is put at
-     * the end.
+     * Returns this template with a directive for the internal frontends, which should not inherit
+     * the user's defaults.
+     *
+     * <p>Normally, {@code @isolated} is inserted before the first {@code defaults} section. A
+     * generated {@code defaults} section in that position does not affect the user's sections. If
+     * the template has no {@code defaults} section, or the first one is inside a conditional block,
+     * {@code @internal} is appended instead.
      */
     public ConfigTemplate withInternalSections() {
         Matcher header = DEFAULTS_HEADER.matcher(text);

@@ -123,8 +123,8 @@ public record ControllerConfig(
             List<String> frontend) {}
 
     /**
-     * The requests of a shared frontend that go to a service: those that match any of the hosts and
-     * any of the path prefixes.
+     * A rule that sends requests from a shared frontend to a service. A request must match one of
+     * the hosts and one of the path prefixes.
      */
     public record Route(String frontend, List<String> hosts, List<String> paths) {
         /**
@@ -234,7 +234,10 @@ public record ControllerConfig(
         NONE
     }
 
-    /** The {@code check} key. Null fields get defaults that depend on the HAProxy section. */
+    /**
+     * The health check settings of a service. Null timing and threshold fields get defaults that
+     * depend on the backend's HAProxy directives.
+     */
     public record CheckConfig(
             CheckType type,
             String method,

@@ -33,7 +33,7 @@ final class IneffectiveSettings {
     /** The lines of each backend of the template, preceded by those of its defaults. */
     private final Map<String, String> templateSections;
 
-    /** A mapping of the file and its path for error messages. */
+    /** A mapping in the configuration file, with its key path for error messages. */
     private record Section(String path, JsonNode values) {
         Section child(String key) {
             return new Section(ConfigDocument.join(path, key), values.path(key));

@@ -11,8 +11,8 @@ import registry.common.os.DurableFiles;
 
 /**
  * A task that may block for seconds, such as an fsync or {@code haproxy -c}, and so must not run on
- * the thread that updates servers. Runs never overlap, and all requests that arrive during a run
- * cause one more run. Thread-safe.
+ * the thread that updates servers. Runs never overlap. Requests that arrive during a run are
+ * coalesced into one more run. Thread-safe.
  */
 final class BackgroundTask {
     private static final Logger LOG = LoggerFactory.getLogger(BackgroundTask.class);

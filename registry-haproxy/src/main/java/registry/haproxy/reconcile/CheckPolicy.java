@@ -34,12 +34,18 @@ record CheckPolicy(
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final int FALL = 5;
 
-    /** With {@code rise 1}, HAProxy ends the slow start of a server when it loads saved state. */
+    /**
+     * The default {@code rise}. It is not 1, because HAProxy would then end a server's slow start
+     * when it loads the state file.
+     */
     private static final int RISE = 2;
 
     private static final Pattern INTER = Pattern.compile(" inter (\\d+)([a-z]*)");
 
-    /** When a server that is added, or returns from maintenance, starts to receive traffic. */
+    /**
+     * The condition under which a server starts to receive traffic after it is added or leaves
+     * maintenance.
+     */
     enum Admission {
         IMMEDIATE,
         AFTER_CHECK,
@@ -93,7 +99,8 @@ record CheckPolicy(
         if (isProtocolCheck && !section.isHttp()) {
             admission = Admission.AFTER_CHECK;
         } else if (isProtocolCheck || usesTls(service, userOptions)) {
-            // Only the handshake reveals an instance with a wrong certificate.
+            // With TLS, wait for the check too, because only its handshake detects a wrong
+            // certificate.
             admission = Admission.AFTER_CHECK_UNLESS_ALONE;
         }
         return new CheckPolicy(
@@ -120,8 +127,9 @@ record CheckPolicy(
     }
 
     /**
-     * Formats one server option. If the user's own options set it or set {@code inter}, no default
-     * is added, so that the user's or HAProxy's value applies.
+     * Formats one server option. Returns an empty string if {@code configured} is null and the
+     * user's options set this option or {@code inter}. The user's value or HAProxy's default then
+     * applies.
      */
     private static String option(
             String name, @Nullable Object configured, Object defaultValue, String userOptions) {

@@ -40,7 +40,9 @@ public final class ConfigRenderer {
     /** The start of every generated file. */
     static final String HEADER_PREFIX = "# Written by registry-haproxy";
 
-    /** The weight of a server with an agent check, of which the agent reports a percentage. */
+    /**
+     * The weight of a server with an agent check. The agent reports a percentage of this weight.
+     */
     static final int AGENT_WEIGHT = 100;
 
     /**
@@ -182,9 +184,10 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns whether a slot may get another address. With {@code http-reuse never}, an idle server
-     * connection belongs to its client. Before 3.2, HAProxy neither reports such a connection nor
-     * stops using it when the address of its server changes.
+     * Returns whether a slot can be reassigned to another address. This is unsafe with {@code
+     * http-reuse never} before HAProxy 3.2. In that mode, an idle server connection stays attached
+     * to its client. HAProxy does not report the connection, and keeps using it after the server's
+     * address has changed.
      */
     boolean canReuseSlots(ServiceConfig service) {
         return service.dynamic()
@@ -288,7 +291,7 @@ public final class ConfigRenderer {
                         http-request return status 404 content-type text/plain string "no route\\n"
                     """);
         }
-        // In a chroot, the old worker could not reach the path that the local peer is bound to.
+        // Skip the local peer in a chroot, where the old worker could not reach the peer's socket.
         return global("chroot .*").isPresent()
                 ? out.toString()
                 : StickTables.addLocalPeer(
@@ -357,8 +360,8 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns whether the backend is generated, and therefore configured to retry an aborted
-     * request on another server.
+     * Returns whether the backend is generated. A generated HTTP backend retries an aborted request
+     * on another server.
      */
     boolean isRetried(String key) {
         return "backend".equals(serviceDirectives.get(key));

@@ -14,9 +14,9 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
 
 /**
- * The writer of HAProxy's files, which keeps them current so that HAProxy can be restarted or
- * reloaded at any time. The reconciler thread renders the files. Writing, validating and reloading
- * run in the background, because they take seconds for a large configuration and must not delay
+ * Keeps HAProxy's files up to date, so that HAProxy can be restarted or reloaded at any time. The
+ * reconciler thread renders the files. While HAProxy is running, writing, validating and reloading
+ * happen in the background, because they take seconds for a large configuration and must not delay
  * server changes.
  */
 final class ConfigUpdater {
@@ -102,7 +102,7 @@ final class ConfigUpdater {
         task.request();
     }
 
-    /** Returns whether a step has completed with the service's servers as last rendered. */
+    /** Returns whether the last completed step used the latest slot assignment of the service. */
     boolean isWritten(ServiceConfig service) {
         Target latest = target;
         Target done = written;

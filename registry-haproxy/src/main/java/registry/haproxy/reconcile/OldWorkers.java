@@ -20,12 +20,12 @@ import registry.haproxy.runtime.Slot;
 
 /**
  * Closes connections in the workers that earlier reloads have replaced. An old worker runs no
- * health checks and rejects server commands, so its connections are closed one by one, at the time
- * when the current worker would close them.
+ * health checks and rejects server commands. This class therefore closes its connections
+ * individually, at the time when the current worker would close them.
  *
- * <p>HAProxy 2.6 may drop connections of a worker that is queried while it exits. Old workers are
- * therefore queried only at startup, to learn which instances they use, and when connections to an
- * instance must be closed. Not thread-safe.
+ * <p>HAProxy 2.6 may drop connections of a worker that is queried while it exits. This class
+ * therefore queries old workers only at startup, to learn which instances they use, and when
+ * connections to an instance must be closed. Not thread-safe.
  */
 final class OldWorkers {
     private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
@@ -102,8 +102,8 @@ final class OldWorkers {
                 entry.closedWorkerPid = 0;
             } else if (entry.closedWorkerPid == 0
                     || entry.leftAt != null && entry.closedWorkerPid != worker) {
-                // After a reload, close again: the previous worker may have been replaced before
-                // it closed its own connections to an instance that has left.
+                // Close the connections again after a reload. The previous worker may have been
+                // replaced before it closed its own connections to a removed instance.
                 due.add(server);
             }
         });

@@ -41,8 +41,8 @@ public final class PublishedServices implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(PublishedServices.class);
 
     /**
-     * The limit for each rule. Every service uses memory here and in HAProxy, and one connection to
-     * the agent.
+     * The maximum number of services for each publish rule. Each service needs one connection to
+     * the agent, and memory in the controller and in HAProxy.
      */
     private static final int MAX_SERVICES = 1000;
 
@@ -277,8 +277,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Validates the configuration with HAProxy and records the published services that the error
-     * mentions. Returns whether there were new ones.
+     * Validates the configuration with HAProxy, and marks the published services that the error
+     * mentions as rejected. Returns whether any service was newly rejected.
      */
     @GuardedBy("this")
     private boolean recordRejections(ControllerConfig next) {
@@ -373,8 +373,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns the service that a rule generates for {@code name}, followed by its backup datacenter
-     * service, if any. Their keys contain a colon, which configured keys cannot.
+     * Returns the service that a rule generates for {@code name}, followed by the service for its
+     * backup datacenter, if any. Their keys contain a colon, so they cannot collide with configured
+     * keys.
      */
     private static List<ServiceConfig> services(ObjectNode rule, String name, Set<String> keys) {
         String frontend = text(rule, "frontend");
@@ -387,7 +388,7 @@ public final class PublishedServices implements Runnable {
                 .add(text(rule, "tag"))
                 .addAll(tags.isTextual() ? List.of(tags) : tags.valueStream().toList());
         // Service lookups ignore case, but ACLs do not. Require an exact match, so that a client
-        // that may register "Shop" cannot receive the traffic of "shop".
+        // with permission to register "Shop" cannot receive the traffic of "shop".
         String nameFilter = "Service.Service == `" + name + "`";
         String ruleFilter = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
         service.put("filter", ruleFilter + nameFilter);

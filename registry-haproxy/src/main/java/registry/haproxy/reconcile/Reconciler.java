@@ -84,7 +84,7 @@ import registry.haproxy.runtime.Statistics;
 public final class Reconciler implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
-    /** The period before a certificate's expiration in which it is reported. */
+    /** How long before a certificate expires the controller starts to warn about it. */
     private static final Duration CERTIFICATE_WARNING_PERIOD = Duration.ofDays(2);
 
     /** A margin for the rounding of HAProxy's timestamps and the delay before a slot is freed. */
@@ -265,8 +265,9 @@ public final class Reconciler implements Runnable {
 
     private void applyNewConfig() {
         if (renderer.config() != config) {
-            // Retry a rejected configuration only if the file was read again. A newly published
-            // service must not make HAProxy retry a port that is in use.
+            // Retry a rejected configuration only if the configuration file was reloaded.
+            // Otherwise, each newly published service would make HAProxy try again to bind a port
+            // that is in use.
             if (renderer.config().haproxy() != config.haproxy()) {
                 reloader.clearRejection();
             }
@@ -400,7 +401,10 @@ public final class Reconciler implements Runnable {
         apply(session, renderer.routes().changes(session, lastServers.keySet()), problems);
     }
 
-    /** Returns whether a timer is running that will require a change, such as a drain time. */
+    /**
+     * Returns whether a backend is waiting for a period to end, such as a drain time, a slow start
+     * or the {@code on_empty} time. The reconciler must not become idle until then.
+     */
     private boolean hasRunningTimers(Map<String, List<Slot>> actual) {
         for (ServiceConfig service : renderer.config().services()) {
             long longestWait =
@@ -451,14 +455,16 @@ public final class Reconciler implements Runnable {
 
     private void handOverWriters(Session session, List<SlotPlan> plans, List<String> problems)
             throws IOException {
-        // A full disk must not leave the service without a writer.
+        // Do not wait for the file if writes are failing, because a full disk must not leave the
+        // service without a writer.
         boolean cannotWrite = configUpdater.failure() != null;
         List<SlotPlan> ready =
                 plans.stream()
                         .filter(WriterHandover::isPending)
                         .filter(plan -> cannotWrite || configUpdater.isWritten(plan.service()))
                         .toList();
-        // Checked last, because the step that wrote the file may have started a reload.
+        // Check for a pending reload last, because the step that wrote the file may have started
+        // one.
         if (!reloader.isPending()) {
             apply(session, WriterHandover.advance(ready, session, reloader.master()), problems);
         }
@@ -571,7 +577,8 @@ public final class Reconciler implements Runnable {
             serversFingerprint = fingerprint;
             schedule.recordActivity();
         }
-        // When taking over from the user's own configuration, its servers have the check state.
+        // If HAProxy still runs the user's own configuration, take the check state from the
+        // user-defined servers too.
         configUpdater.observe(loadedVersion == 0 ? Slot.parseAll(reply) : actual);
         schedule.recordPollTime(System.nanoTime() - startNanos);
         if (loadedVersion > 0 && loadedVersion == desiredVersion) {

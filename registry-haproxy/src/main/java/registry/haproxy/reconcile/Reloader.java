@@ -63,7 +63,10 @@ public final class Reloader {
 
     private final AtomicLong reloads = new AtomicLong();
 
-    /** The worker of the previous step; 0 before the first one. */
+    /**
+     * The PID of the worker in the previous step; 0 before the first step and while HAProxy is not
+     * running.
+     */
     @GuardedBy("this")
     private long worker;
 
@@ -83,8 +86,8 @@ public final class Reloader {
     /**
      * A configuration that failed and is not retried before {@code retryAt}.
      *
-     * @param version the rejected version, or 0 for all versions after a failed load, whose cause,
-     *     such as a port in use, would affect them too
+     * @param version the rejected version, or 0 to reject all versions. A failed load rejects all
+     *     versions, because its cause, such as a port in use, would affect them too.
      */
     private record Rejected(long version, String reason, Duration retryDelay, long retryAt) {}
 
@@ -163,8 +166,8 @@ public final class Reloader {
     }
 
     /**
-     * Returns whether a requested reload explains why no worker responds. In HAProxy 3.1 and later,
-     * none does while the new worker retries a port that is in use.
+     * Returns whether the workers may be unresponsive because of a pending reload. In HAProxy 3.1
+     * and later, no worker responds while the new worker tries to bind a port that is in use.
      */
     @GuardedBy("this")
     private boolean isWaitingForLoad() {
@@ -184,8 +187,8 @@ public final class Reloader {
     /**
      * Takes one step toward having {@code desired} on disk and in the running process.
      *
-     * @param running the structure that HAProxy runs, with the current servers, to keep on disk
-     *     while {@code desired} is rejected; null if it is not known
+     * @param running the loaded configuration, rendered with the current servers; null if it is not
+     *     known. It is kept on disk while {@code desired} is rejected.
      * @param loaded the version that the worker behind {@code session} reports; 0 for none
      */
     synchronized void step(

@@ -50,7 +50,10 @@ public final class RemovedServices implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(RemovedServices.class);
     private static final Duration EXPIRY_INTERVAL = Duration.ofSeconds(1);
 
-    /** Directives that decide which server gets a request, and how HAProxy connects to it. */
+    /**
+     * The directives that a removed backend keeps. They determine which server gets a request, and
+     * how HAProxy connects to it.
+     */
     private static final List<String> KEPT_DIRECTIVES =
             List.of(
                     "balance",
@@ -66,7 +69,10 @@ public final class RemovedServices implements Runnable {
     private final @Nullable MasterCli master;
     private final Consumer<ControllerConfig> onChange;
 
-    /** When each removed service was first seen as removed in haproxy.cfg, in nanoseconds. */
+    /**
+     * The {@link System#nanoTime} at which haproxy.cfg first marked each service as removed, by
+     * key.
+     */
     @GuardedBy("this")
     private final Map<String, Long> drainingSince = new HashMap<>();
 

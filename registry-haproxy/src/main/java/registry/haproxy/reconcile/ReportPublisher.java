@@ -46,7 +46,10 @@ public final class ReportPublisher implements Runnable {
     /** The fields of a service that only the traffic view of the web UI needs. */
     private static final List<String> DETAILS = List.of("servers", "routes");
 
-    /** The limit for the {@link #DETAILS} of all services, a quarter of a KV value's limit. */
+    /**
+     * The size limit for the {@link #DETAILS} of all services, which is a quarter of the maximum
+     * size of a KV value.
+     */
     private static final int MAX_DETAIL_BYTES = 128 * 1024;
 
     private final Path dataDir;
@@ -153,7 +156,10 @@ public final class ReportPublisher implements Runnable {
         publishedAt = System.nanoTime();
     }
 
-    /** Returns the bounded form of the current report, which is copied only when it is new. */
+    /**
+     * Returns the result of {@link #bounded} for the current report. The result is cached until the
+     * report changes.
+     */
     @SuppressWarnings("ReferenceEquality")
     private ObjectNode boundedReport() {
         JsonNode current = report.get();

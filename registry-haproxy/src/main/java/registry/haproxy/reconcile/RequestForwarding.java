@@ -56,8 +56,10 @@ final class RequestForwarding {
     /**
      * An internal frontend.
      *
-     * @param isIpv6 whether it serves IPv6 clients; {@code option forwardfor} excepts one network
-     * @param waits whether it delays requests until the old worker has handed over its stick tables
+     * @param isIpv6 whether it serves IPv6 clients. They need a separate frontend, because {@code
+     *     option forwardfor} accepts only one {@code except} network.
+     * @param waits whether it delays requests by one second, so that the old worker can hand over
+     *     its stick tables
      */
     record Frontend(boolean isIpv6, boolean waits) {
         String name() {
@@ -106,9 +108,9 @@ final class RequestForwarding {
     }
 
     /**
-     * Prepares a section of the template for forwarded requests. A {@code defaults} section, or one
-     * with {@code @servers}, gets a rule to skip each rule set that it uses. The latter also gets
-     * an {@code @rules} directive that stands for {@link #rules}.
+     * Prepares a section of the template for forwarded requests. A {@code defaults} section or a
+     * section with {@code @servers} gets a skip rule for each rule set that it uses. A section with
+     * {@code @servers} also gets an {@code @rules} directive, which expands to {@link #rules}.
      */
     static void prepareSection(List<String> lines) {
         int servers = indexOf(lines, "@servers");
@@ -125,8 +127,9 @@ final class RequestForwarding {
     }
 
     /**
-     * Inserts a line before the first match, if there is one. It goes as late as possible, because
-     * HAProxy warns about rule sets that are out of order, but not into a conditional block.
+     * Inserts a line before the first match, if there is one. Inserting it earlier could cause a
+     * warning from HAProxy about the order of rule sets. If a conditional block starts before the
+     * match, the line is inserted before that block.
      */
     private static void insertBefore(List<String> lines, String regex, String line) {
         if (indexOf(lines, regex) >= 0) {
@@ -142,7 +145,9 @@ final class RequestForwarding {
                 .orElse(-1);
     }
 
-    /** Returns the rules with which forwarded requests skip the rules of a generated backend. */
+    /**
+     * Returns the rules that make forwarded requests bypass the other rules of a generated backend.
+     */
     static List<String> skipRules(BackendSection section) {
         return SKIP_ACTIONS.stream()
                 .filter(action -> section.has(ruleSet(action)))
@@ -158,7 +163,10 @@ final class RequestForwarding {
         return action + " if " + IS_FORWARDED;
     }
 
-    /** Returns the rules that mark a request for forwarding. They precede the backend's own. */
+    /**
+     * Returns the rules that mark a request for forwarding. They must precede the backend's own
+     * rules.
+     */
     static List<String> rules(String backend, BackendSection section) {
         if (!appliesTo(section)) {
             return List.of();
@@ -176,7 +184,8 @@ final class RequestForwarding {
     }
 
     /**
-     * Returns a rule that compensates for what the old worker removes from a persistence cookie.
+     * Returns a rule that preserves a persistence cookie for the current worker. The old worker
+     * would otherwise remove the cookie or its server prefix. Returns empty if no rule is needed.
      */
     private static Optional<String> preserveCookie(String directive) {
         List<String> words = List.of(directive.replace("\"", "").split(" "));
@@ -206,9 +215,10 @@ final class RequestForwarding {
         if (!appliesTo(section)) {
             return List.of();
         }
-        // Load balancing must not choose these servers. Maintenance also keeps them out of the
-        // metrics, but it needs force-persist, under which the old worker would delete the
-        // persistence cookie from the response.
+        // Load balancing must not choose these servers. Disabling them is preferred, because it
+        // also keeps them out of the metrics, but it requires force-persist. With force-persist,
+        // the old worker would delete a persistence cookie from the response, so backends with a
+        // cookie use weight 0 instead.
         boolean hasCookie = section.has("cookie");
         String options =
                 (hasCookie ? "weight 0" : "disabled")

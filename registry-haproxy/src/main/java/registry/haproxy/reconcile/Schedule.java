@@ -93,7 +93,7 @@ final class Schedule {
         nextProbe = nextFull;
     }
 
-    /** Schedules a pass that only checks whether a reload has replaced the worker. */
+    /** Schedules a pass that checks whether a reload has replaced the worker. */
     void scheduleProbe(Duration delay) {
         nextProbe = after(delay);
     }
@@ -119,7 +119,10 @@ final class Schedule {
         comparedAt = nanoTime.getAsLong();
     }
 
-    /** Returns whether it is enough to check that no server has changed since that comparison. */
+    /**
+     * Returns whether a fingerprint check can replace the full comparison of servers. This is the
+     * case while the reconciler is idle and the last comparison is recent.
+     */
     boolean canSkipComparison() {
         return isIdle() && !isPast(comparedAt + MAX_COMPARISON_INTERVAL.toNanos());
     }
@@ -138,8 +141,9 @@ final class Schedule {
     }
 
     /**
-     * Extends a delay so that polling takes at most 2% of the time, up to {@link
-     * #MAX_POLL_INTERVAL}. HAProxy needs tens of milliseconds to list thousands of servers.
+     * Extends a delay so that polling takes about 2% of the time or less. The delay is not extended
+     * beyond {@link #MAX_POLL_INTERVAL}. HAProxy needs tens of milliseconds to list thousands of
+     * servers.
      */
     private Duration throttle(Duration delay) {
         long nanos = Math.min(lastPollNanos * 50, MAX_POLL_INTERVAL.toNanos());
@@ -191,8 +195,9 @@ final class Schedule {
     }
 
     /**
-     * Records an error, and returns whether it has persisted long enough to justify a reload. For
-     * the same error, returns true at most once every {@link #ERROR_RELOAD_INTERVAL}.
+     * Records an error, and returns whether it has persisted long enough to justify a reload. After
+     * returning true, returns false for that error until {@link #ERROR_RELOAD_INTERVAL} has passed
+     * or {@link #clearErrors} is called.
      */
     boolean tryStartReload(String error) {
         boolean due = isPast(reloadDueAt.computeIfAbsent(error, _ -> after(ERROR_RELOAD_DELAY)));

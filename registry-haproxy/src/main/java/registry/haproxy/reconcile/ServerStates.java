@@ -60,8 +60,9 @@ final class ServerStates {
     }
 
     /**
-     * Returns the commands that pass failed checks on to a new worker. Its state file lacks the
-     * checks that failed in the previous worker while the configuration was loading.
+     * Returns the changes that mark servers as down in a new worker if their checks had failed in
+     * the previous worker. The state file does not include checks that failed while the
+     * configuration was loading.
      */
     static List<SlotChange> missedFailures(
             ConfigRenderer renderer,
@@ -116,7 +117,10 @@ final class ServerStates {
         return out.toString();
     }
 
-    /** Returns the servers in service by address, taken from its old backend after a rename. */
+    /**
+     * Returns the last known state of the service's in-service servers, by address. For a renamed
+     * service, the state comes from its old backend.
+     */
     private Map<Endpoint, Slot> known(ConfigRenderer renderer, ServiceConfig service) {
         List<Slot> slots = lastKnown.get(service.key());
         if (slots == null) {
@@ -174,7 +178,8 @@ final class ServerStates {
             admin,
             weight,
             configuredWeight,
-            // Only a slow start needs the age, which would change the file every second.
+            // Save the age only during a slow start. Otherwise, the file would change every
+            // second.
             slot != null && slot.isWarmingUp() ? slot.sinceChange() : 0,
             checkStatus,
             // HAProxy derives the check result and the health counter from the state.

@@ -60,8 +60,9 @@ public final class SlotLayout {
     }
 
     /**
-     * Returns the number of slots. It never decreases, because that would need a reload. HAProxy
-     * reserves a file descriptor for the check of each slot, even an unused one.
+     * Returns the number of slots of a service. A backend is not shrunk when it loses instances,
+     * because that would need a reload. The initial number is kept small, because HAProxy reserves
+     * a file descriptor for the check of each slot, even an unused one.
      */
     int count(ServiceConfig service) {
         Integer known = counts.get(service.key());

@@ -55,8 +55,8 @@ public record SlotPlan(
             RuntimeApi.Session session) {
         List<SlotPlan> plans = new ArrayList<>();
         Predicate<Slot> isConnected = Statistics.isConnected(session);
-        // Deleting a server can crash older versions. There, the server stays until the next
-        // reload.
+        // Deleting a server can crash HAProxy before 3.0.6, so those versions keep the server
+        // until the next reload.
         boolean canDelete = renderer.isAtLeast("3.0.6");
         for (ServiceConfig service : renderer.config().services()) {
             List<Slot> slots = actual.get(service.key());
@@ -118,16 +118,17 @@ public record SlotPlan(
     }
 
     /**
-     * Returns whether this plan removes servers whose slots the unplaced instances may get in the
-     * next pass.
+     * Returns whether this plan removes servers while instances are waiting for a slot. The next
+     * pass may be able to reuse the freed slots.
      */
     boolean isMakingRoom() {
         return !unplaced.isEmpty() && !removals.isEmpty();
     }
 
     /**
-     * Returns the changes of all plans in the order to apply them. All removals come first, because
-     * a server that fails requests is worse than one that is missing.
+     * Returns the changes of all plans in the order to apply them: removals, additions, and then
+     * cleanups. Removals come first, because a server that fails requests is worse than one that is
+     * missing.
      */
     public static List<SlotChange> changes(List<SlotPlan> plans) {
         return Stream.<Function<SlotPlan, List<SlotChange>>>of(

@@ -21,7 +21,10 @@ import registry.haproxy.config.ControllerConfig.HaproxyConfig;
  * servers that it describes, and the configuration refers to that name.
  */
 final class StateFiles {
-    /** Older files are kept because a reload may have read the configuration that names them. */
+    /**
+     * The number of state files to keep. A reload in progress may have read a configuration that
+     * refers to an older file.
+     */
     private static final int MAX_FILES = 16;
 
     private final HaproxyConfig haproxy;
@@ -40,7 +43,10 @@ final class StateFiles {
         return Pattern.compile(Pattern.quote(haproxy.stateFile() + ".") + "[0-9a-f]{12}");
     }
 
-    /** Returns the state file that haproxy.cfg refers to, or an empty string if there is none. */
+    /**
+     * Returns the contents of the state file that haproxy.cfg refers to, or an empty string if it
+     * is missing or unreadable.
+     */
     String readCurrent() {
         try {
             Matcher name = paths(haproxy).matcher(new ConfigFile(haproxy).text());

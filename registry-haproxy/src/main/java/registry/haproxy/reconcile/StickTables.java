@@ -7,7 +7,8 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
  * Keeps stick table entries across a reload. An old worker hands over only the tables that belong
- * to a {@code peers} section, so the other tables are assigned to one with just the local peer.
+ * to a {@code peers} section. The other tables are therefore assigned to a generated section that
+ * contains only the local peer.
  */
 final class StickTables {
     static final String PEERS = "registry-local";
@@ -21,7 +22,10 @@ final class StickTables {
     /** PEERS_RESYNC_FINISHED in HAProxy's peers.c. */
     private static final int RESYNC_FINISHED = 0x03;
 
-    /** A new worker waits 5 s for an old worker, and then 5 s for remote peers. */
+    /**
+     * The upper bound for a new worker's synchronization. It waits 5 s for an old worker, and then
+     * 5 s for remote peers.
+     */
     private static final long MAX_RESYNC_SECONDS = 12;
 
     private StickTables() {}
@@ -44,7 +48,8 @@ final class StickTables {
      * Returns the configuration with a local peer for each table that has no peers.
      *
      * @param bind the {@code bind} line of the local peer
-     * @param parsesTwice true from HAProxy 3.1, whose first pass warns about the unset variable
+     * @param parsesTwice true for HAProxy 3.1 and later, which parse the file twice and warn in the
+     *     first pass that {@code HAPROXY_LOCALPEER} is not set
      */
     static String addLocalPeer(String config, String bind, boolean parsesTwice) {
         Matcher tables = TABLE_WITHOUT_PEERS.matcher(config);

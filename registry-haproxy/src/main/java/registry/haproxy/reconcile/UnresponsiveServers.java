@@ -21,7 +21,8 @@ final class UnresponsiveServers {
     private UnresponsiveServers() {}
 
     /**
-     * Returns whether HAProxy's check timed out and the registry reports the server as critical.
+     * Returns whether the backend is generated, HAProxy's check timed out, and the registry reports
+     * the server as critical.
      */
     static boolean isUnresponsive(
             ConfigRenderer renderer, DesiredState desired, ServiceConfig service, Slot slot) {

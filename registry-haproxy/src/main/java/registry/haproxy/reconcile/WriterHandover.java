@@ -59,7 +59,8 @@ final class WriterHandover {
      * put into service now. Call it after the configuration file has been written.
      *
      * @param current a session with the worker that the plans were made for
-     * @param master null if HAProxy has no master socket; old workers cannot be reached then
+     * @param master the master CLI, or null if there is no master socket, in which case connections
+     *     in old workers stay open
      * @throws IOException if a worker does not respond, and may therefore still have connections
      */
     static List<SlotChange> advance(
@@ -95,8 +96,8 @@ final class WriterHandover {
 
     /** Returns the streams of the service that use an instance or have yet to choose one. */
     private static List<String> streams(Session worker, String backend) throws IOException {
-        // This command fails on an error reply, which in "show sess" would look like an empty
-        // list.
+        // Read the servers first, because Slot.parse detects an error reply. An error reply to
+        // "show sess" would look like an empty list.
         Set<String> servers =
                 Slot.parse(worker.send("show servers state"))
                         .getOrDefault(backend, List.of())

@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The choice of the runtime API socket through which servers are changed, which requires {@code
- * level admin}.
+ * Chooses the runtime API socket through which the controller changes servers. That socket needs
+ * {@code level admin}.
  *
- * <p>The user's configuration may bind the configured socket at a lower level, as Red Hat's does.
- * Raising that level would give every reader of the statistics full control, and if two lines bind
- * the same path, either may take effect. The user's line is therefore left unchanged, and a second
- * socket is added.
+ * <p>The user's configuration may bind the configured socket at a lower level, as Red Hat's default
+ * configuration does. Raising the level would give full control to every client that reads
+ * statistics. Binding the same path a second time is unreliable, because either line may take
+ * effect. The user's line is therefore left unchanged, and a second socket is added.
  */
 public final class AdminSocket {
     private AdminSocket() {}

@@ -18,7 +18,7 @@ import java.util.Map;
 public final class ErrorRateTracker {
     private static final long WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
-    /** The number of failures below which they are ignored as noise. */
+    /** The minimum number of failures to report. Fewer are ignored as noise. */
     private static final int MIN_FAILURES = 3;
 
     private static final String BACKEND = "BACKEND";

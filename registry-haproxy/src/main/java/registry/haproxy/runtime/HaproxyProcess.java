@@ -126,7 +126,7 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Stops HAProxy with SIGTERM. Blocks for up to five seconds, and then kills the master and its
+     * Stops HAProxy with SIGTERM. If it has not exited after five seconds, kills the master and its
      * workers.
      */
     @Override

@@ -59,7 +59,10 @@ public record Slot(
         return !isUp() && !isUnused() && TIMEOUT_STATUSES.contains(checkStatus);
     }
 
-    /** Returns whether the last check failed, which may have been one of a previous address. */
+    /**
+     * Returns whether the last check failed. That check may have run against the slot's previous
+     * address.
+     */
     public boolean hasFailedCheck() {
         return !NOT_FAILED.contains(checkStatus);
     }

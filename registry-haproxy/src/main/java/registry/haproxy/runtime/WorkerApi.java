@@ -41,7 +41,10 @@ public final class WorkerApi implements RuntimeApi {
                 : new WorkerApi(worker, new UnixRuntimeApi(masterSocket)::sendOnce);
     }
 
-    /** Prefers the second socket, which exists only if the configured one has too low a level. */
+    /**
+     * Connects to the worker, trying the socket that {@link AdminSocket} added before the
+     * configured one.
+     */
     private static Session connectDirectly(Path socket) throws IOException {
         Path alternative = AdminSocket.alternative(socket);
         if (Files.exists(alternative)) {
