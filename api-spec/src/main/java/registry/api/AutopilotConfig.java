@@ -39,7 +39,7 @@ public record AutopilotConfig(
                     0,
                     0);
 
-    /** Returns a copy with other rules for removing dead servers. */
+    /** Returns a copy with the given settings for removing dead servers. */
     public AutopilotConfig withCleanup(boolean cleanupDeadServers, long minQuorum) {
         return new AutopilotConfig(
                 cleanupDeadServers,

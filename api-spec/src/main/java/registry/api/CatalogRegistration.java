@@ -25,7 +25,10 @@ public record CatalogRegistration(
         @Nullable NodeService service,
         List<HealthCheck> checks,
         boolean skipNodeUpdate) {
-    /** Returns a registration of the service and checks that carries all fields of {@code node}. */
+    /**
+     * Returns a request that registers {@code node}, with all its fields, together with the given
+     * service and checks.
+     */
     public static CatalogRegistration on(
             Node node, @Nullable NodeService service, List<HealthCheck> checks, boolean skipNode) {
         return new CatalogRegistration(
@@ -42,9 +45,9 @@ public record CatalogRegistration(
     }
 
     /**
-     * Returns the node that this request registers, with indexes of 0.
+     * Returns the node that this request registers, with its indexes set to 0.
      *
-     * @param defaultDatacenter the datacenter to use if the registration names none
+     * @param defaultDatacenter the datacenter to use if the request does not specify one
      */
     public Node toNode(String defaultDatacenter) {
         return new Node(

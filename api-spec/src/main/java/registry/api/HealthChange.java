@@ -36,7 +36,10 @@ public record HealthChange(
 
     private static final int MAX_OUTPUT_LENGTH = 256;
 
-    /** Returns whether no check may be registered with this ID. Check IDs are case-insensitive. */
+    /**
+     * Returns whether the check ID is reserved and cannot be registered. The comparison is
+     * case-insensitive.
+     */
     public static boolean isReservedId(String checkId) {
         return checkId.equalsIgnoreCase(LEADER_ELECTION);
     }

@@ -85,10 +85,10 @@ public record HealthSummary(
      *     problems other than the health of a service
      * @param instances the total number of instances; 0 for problems other than the health of a
      *     service
-     * @param suppressed whether another problem already covers this one, as an unreachable node
-     *     covers the services that it degrades
-     * @param causes at most {@link #MAX_CAUSES} checks: warnings last, and otherwise those that
-     *     affect the most instances first
+     * @param suppressed whether another problem already explains this one, for example when a
+     *     service is degraded because a node is unreachable
+     * @param causes at most {@link #MAX_CAUSES} checks, sorted by the number of affected instances
+     *     in descending order, with warnings last
      */
     public record Finding(
             State state,

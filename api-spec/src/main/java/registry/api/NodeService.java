@@ -89,8 +89,9 @@ public record NodeService(
     }
 
     /**
-     * Returns the services for which a {@code connect-proxy} receives traffic; empty for any other
-     * kind. {@code Proxy} is stored as it was sent, so every spelling of the field counts.
+     * Returns the destination services of a {@code connect-proxy}, or an empty list for any other
+     * kind. {@code Proxy} is stored as the client sent it, so {@code DestinationServiceName} is
+     * matched regardless of case and underscores.
      */
     public static List<String> proxyDestinations(String kind, @Nullable JsonNode proxy) {
         if (proxy == null || !kind.equals("connect-proxy")) {

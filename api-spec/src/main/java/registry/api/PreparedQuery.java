@@ -100,7 +100,7 @@ public record PreparedQuery(
                 id, name, session, newToken, template, service, dns, createIndex, modifyIndex);
     }
 
-    /** Returns a copy with other selection criteria. */
+    /** Returns a copy with the given selection criteria. */
     public PreparedQuery withService(ServiceQuery newService) {
         return new PreparedQuery(
                 id, name, session, token, template, newService, dns, createIndex, modifyIndex);

@@ -6,9 +6,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * A session, which can hold locks until it is invalidated.
  *
- * @param lockDelay how long released locks cannot be acquired after an invalidation, in nanoseconds
- * @param behavior {@link #RELEASE} or {@link #DELETE}, which is applied to the locked keys on
- *     invalidation
+ * @param lockDelay how long the session's locks remain unavailable after it is invalidated, in
+ *     nanoseconds
+ * @param behavior what happens to the locked keys on invalidation: {@link #RELEASE} or {@link
+ *     #DELETE}
  * @param ttl the TTL as the client wrote it, or an empty string if the session does not expire
  * @param nodeChecks the IDs of the node checks that invalidate the session when they become
  *     critical or are removed

@@ -39,8 +39,8 @@ public record Txn(List<Op> ops) {
         private static final Set<String> WRITES = Set.of("set", "cas", "delete", "delete-cas");
 
         /**
-         * Returns whether the operation has a known write verb. If several fields are set, only the
-         * first one is authorized and executed, so only that one counts.
+         * Returns whether the operation has a known write verb. Only the first field that is set is
+         * checked, because the other fields are neither authorized nor executed.
          */
         boolean writes() {
             if (kv != null) {

@@ -45,7 +45,8 @@ final class AuthMethodImporter {
             } catch (ApiException e) {
                 ImportReport.count(
                         skipped, "ACL auth methods of an unsupported type or configuration");
-                // An earlier version of the method may trust an issuer that this one does not.
+                // Delete any earlier version of the method, which may trust an issuer that the
+                // skipped version does not.
                 ops.add(tx -> {
                     tx.delete(METHODS, key);
                     return true;
@@ -56,8 +57,9 @@ final class AuthMethodImporter {
     }
 
     /**
-     * Decodes an auth method like a request. Consul stores {@code Config} as the client sent it,
-     * and a lenient decoder would silently drop a restriction such as {@code boundissuer}.
+     * Decodes an auth method with the decoder for API requests. Consul stores {@code Config} as the
+     * client sent it, and the default mapper would silently drop a restriction with different
+     * capitalization, such as {@code boundissuer}.
      */
     private static AuthMethod decode(ObjectNode row) {
         return RequestBodyDecoder.read(

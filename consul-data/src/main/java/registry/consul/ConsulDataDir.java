@@ -51,8 +51,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
             Path wal = raft.resolve("wal");
             throw new IOException(
                     Files.exists(wal)
-                            ? ("the WAL log format in %s is not supported: start Consul again, save a "
-                                            + "snapshot, and import the snapshot")
+                            ? ("cannot import %s: Consul's WAL log format is not supported; start "
+                                            + "Consul, run \"consul snapshot save\", and import that snapshot instead")
                                     .formatted(wal)
                             : "missing Raft log " + logFile);
         }

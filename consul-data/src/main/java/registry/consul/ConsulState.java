@@ -147,8 +147,9 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     static void requireEnoughHeap(long bytes, long heap) throws IOException {
         if (bytes > heap / 2) {
             throw new IOException(
-                    ("the state is %d MiB, which is too large for a heap of %d MiB: start "
-                                    + "the servers and this agent with REGISTRY_HEAP=%dm")
+                    ("not enough memory to import the Consul state: the state is %d MiB and "
+                                    + "the heap is %d MiB; restart the servers and this agent with "
+                                    + "REGISTRY_HEAP=%dm")
                             .formatted(bytes >> 20, heap >> 20, (3 * bytes) >> 20));
         }
     }

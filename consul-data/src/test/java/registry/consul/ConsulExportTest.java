@@ -129,9 +129,7 @@ class ConsulExportTest {
         return keys;
     }
 
-    /**
-     * Rows that registry wrote have fields that Consul does not know. The export must omit them.
-     */
+    /** The registry's rows have fields that Consul does not know. The export must omit them. */
     @Test
     void exportsOnlyFieldsThatConsulKnows() throws Exception {
         byte[] registrySnapshot;

@@ -128,8 +128,8 @@ class ConsulStateTest {
     }
 
     /**
-     * Returns the rows of a list without {@code Hash}, which registry computes differently, and
-     * {@code SecretID}.
+     * Returns the rows of a list without {@code SecretID} and {@code Hash}. The registry computes
+     * the hash differently from Consul.
      */
     private static List<JsonNode> rows(JsonNode list) {
         var rows = new ArrayList<JsonNode>();

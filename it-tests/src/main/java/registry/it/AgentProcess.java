@@ -292,8 +292,8 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /**
-     * Returns whether the agent knows a leader and the catalog has a passing check for its node,
-     * which must also have a {@code serfHealth} check.
+     * Returns whether the agent knows a leader, and its node in the catalog has a {@code
+     * serfHealth} check and at least one passing check.
      */
     public boolean isReady() {
         try {

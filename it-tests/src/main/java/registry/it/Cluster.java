@@ -288,8 +288,8 @@ public final class Cluster implements AutoCloseable {
     /**
      * Prepares a guest without starting it. A guest is an agent on the cluster's network that is
      * not one of its {@link #nodes}, for example a server of a second cluster. It does not inherit
-     * the plan's configuration. Its HTTP and DNS ports differ from those of the nodes, so requests
-     * to a stopped node never reach a guest that has taken over its address.
+     * the configuration from the {@link Builder}. Its HTTP and DNS ports differ from those of the
+     * nodes, so requests to a stopped node never reach a guest that has taken over its address.
      *
      * @param address an address from {@link #addHost}, or that of a stopped agent
      * @param config configuration keys; the guest is a client agent unless {@code server} is true

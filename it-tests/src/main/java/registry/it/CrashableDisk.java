@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An ext4 file system in an image file, for simulating power loss. Data that was written but not
- * fsynced exists only in the page cache, so a copy of the image taken while the writers are stopped
- * is what a host would find after a power loss. Killing a process does not test this, because the
- * page cache survives. Requires root and loop devices.
+ * fsynced exists only in the page cache. A copy of the image, taken while the writers are stopped,
+ * therefore contains what a host would find after a power loss. Killing a process does not test
+ * this, because the page cache survives. Requires root and loop devices.
  */
 public final class CrashableDisk implements AutoCloseable {
     /**
@@ -31,10 +31,10 @@ public final class CrashableDisk implements AutoCloseable {
             """;
 
     /**
-     * Keeps the file system at $1 frozen until standard input is closed, which also happens when
-     * this JVM is killed. The working directory stays valid after the {@link CleanupReaper} has
-     * detached the mount. The {@code mountpoint} guard prevents freezing the host's own file
-     * system.
+     * A script that keeps the file system at $1 frozen until standard input is closed, which also
+     * happens when this JVM is killed. It refers to the file system through its working directory,
+     * which stays valid after the {@link CleanupReaper} has detached the mount. The {@code
+     * mountpoint} guard prevents freezing the host's own file system.
      */
     private static final String FREEZE =
             """

@@ -118,7 +118,7 @@ final class Network implements AutoCloseable {
         }
     }
 
-    /** Connects one more host to the switch and returns its address. */
+    /** Connects one more host to the bridge and returns its address. */
     synchronized String addHost() throws IOException {
         sh("set -e\n" + allocateHost().replace("HUB", hub()));
         return nodes.getLast();

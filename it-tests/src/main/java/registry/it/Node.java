@@ -207,7 +207,7 @@ public final class Node {
         }
     }
 
-    /** Ends {@link #hangDisk}. Does nothing if the disk is not hung. */
+    /** Unblocks the writes that {@link #hangDisk} blocked. Does nothing if the disk is not hung. */
     public void resumeDisk() {
         try {
             if (disk != null) {

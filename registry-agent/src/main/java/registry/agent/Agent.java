@@ -120,8 +120,8 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully) {
                 agent.leaveCluster();
             }
-            // SIGTERM also makes a client agent leave, but an ordinary restart must keep the
-            // stored cluster ID.
+            // Clear the stored cluster ID only after an explicit leave. SIGTERM also makes a
+            // client agent leave, but the ID must survive an ordinary restart.
             if (gracefully && !shutdown.isBySignal()) {
                 agent.cluster.forgetCluster();
             }

@@ -17,7 +17,7 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
 
 /**
- * The reporter of the earliest expiry of this agent's TLS certificates and CA certificates, both as
+ * Reports the earliest expiration times of this agent's TLS certificates and CA certificates, as
  * metrics and as member metadata.
  *
  * @param tls the TLS settings of the server RPC port, or null if it does not use TLS

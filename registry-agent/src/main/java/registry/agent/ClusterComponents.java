@@ -123,8 +123,8 @@ final class ClusterComponents {
     /**
      * Returns the ACL replication token.
      *
-     * @throws ApiException if remote servers are not authenticated, because any host at a
-     *     configured address would then receive this privileged token
+     * @throws ApiException if connections to remote servers are not authenticated. Any host at a
+     *     configured address could otherwise obtain this privileged token.
      */
     private String replicationToken(NodeStorage storage) {
         if (!config.rpcTls().verifyOutgoing() && !storage.keyring.isStrict()) {

@@ -19,7 +19,7 @@ import registry.common.os.DiskIo;
 import registry.rpc.transport.TransportTls;
 
 /**
- * The reloader that rereads the configuration and applies the settings that can change at runtime.
+ * Rereads the configuration and applies the settings that can change at runtime.
  *
  * @param loaded the configuration that the agent started with
  * @param tls the TLS settings of the server RPC port, or null if it does not use TLS

@@ -33,7 +33,9 @@ final class SecurityReport {
         }
         if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
             log.warn(
-                    "primary_datacenter is set without verify_server_hostname, so any peer at a retry_join_wan address that has a certificate or the gossip key receives acl.tokens.replication");
+                    "primary_datacenter is set without verify_server_hostname, so "
+                            + "acl.tokens.replication is sent to any host at a retry_join_wan address"
+                            + " that has a certificate or the gossip key; set verify_server_hostname");
         }
     }
 

@@ -161,8 +161,8 @@ class ArchitectureTest {
     }
 
     /**
-     * Returns a rule that no subpackage depends on the given package, which only wires them
-     * together.
+     * Returns a rule that forbids subpackages to depend on the given package, whose only job is to
+     * wire them together.
      */
     private static ArchRule isRoot(String name) {
         return noClasses()

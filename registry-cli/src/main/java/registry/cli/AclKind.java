@@ -23,7 +23,7 @@ enum AclKind {
     POLICY("policies"),
     ROLE("roles");
 
-    /** The IDs of the built-in token and policy, by the names that {@code -id} accepts for them. */
+    /** The IDs of the built-in token and policy, keyed by the aliases that {@code -id} accepts. */
     static final Map<String, String> WELL_KNOWN =
             Map.of(
                     "anonymous", "00000000-0000-0000-0000-000000000002",
@@ -117,8 +117,9 @@ enum AclKind {
     }
 
     /**
-     * Copies the existing fields that the update preserves into {@code body}. A token keeps every
-     * field that no flag replaces. A policy or role is merged unless {@code -no-merge} is set.
+     * Copies the fields that the update preserves from the existing object into {@code body}. A
+     * token keeps each field unless a flag replaces it. A policy or role is merged with the
+     * existing one unless {@code -no-merge} is set.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         Map<String, List<String>> lists =

@@ -35,8 +35,8 @@ import registry.common.tls.TlsFiles;
  * The connection from a command to an agent. It is configured by the same flags and environment
  * variables as the Consul CLI, and reports failures in the same format.
  *
- * <p>Request methods throw a {@link CommandException} whose message starts with their {@code
- * errorPrefix} argument.
+ * <p>On failure, request methods throw a {@link CommandException} whose message starts with their
+ * {@code errorPrefix} argument.
  */
 final class AgentConnection implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);

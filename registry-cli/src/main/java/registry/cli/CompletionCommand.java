@@ -13,14 +13,17 @@ import registry.common.client.UrlQuery;
 import registry.common.os.TextFiles;
 
 /**
- * The {@code registry completion} command. The script for each shell only passes the command line
- * to {@code registry completion -suggest}, so all shells complete the same words, and names are
- * read with the address, token and TLS settings of the command that is being typed.
+ * The {@code registry completion} command. Each shell's script only passes the command line to
+ * {@code registry completion -suggest}, so all shells offer the same completions. Service, node and
+ * key names are fetched from the agent with the address, token and TLS settings of the command
+ * being typed.
  */
 final class CompletionCommand {
     private static final List<String> SHELLS = List.of("bash", "fish", "zsh");
 
-    /** The shell blocks during completion, so an unresponsive agent must not hold it for long. */
+    /**
+     * The timeout for queries to the agent. It is short because the shell blocks during completion.
+     */
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 
     private final String command;
@@ -56,8 +59,8 @@ final class CompletionCommand {
     }
 
     /**
-     * Returns the candidates for a word, including those that do not start with it. The result is
-     * empty if the preceding flags are invalid or the agent cannot be queried.
+     * Returns the completion candidates for the current word, not yet filtered by its prefix. The
+     * result is empty if the preceding flags are invalid or the agent cannot be queried.
      *
      * @param preceding the words between the program name and the current word
      */
@@ -143,13 +146,16 @@ final class CompletionCommand {
         return query(path, new UrlQuery()).valueStream().map(entry -> entry.path(field).asText());
     }
 
-    /** Returns the keys with a prefix, each up to the next slash. */
+    /** Returns the keys that start with {@code prefix}, truncated after the next slash. */
     private Stream<String> keys(String prefix) {
         var parameters = new UrlQuery().add("keys", "").add("separator", "/");
         return query(KvCommands.path(prefix), parameters).valueStream().map(JsonNode::asText);
     }
 
-    /** Returns an empty result if the request is rejected or the command does not use an agent. */
+    /**
+     * Sends a GET request and returns its JSON. Returns a missing node if the request is rejected
+     * or the command does not use an agent.
+     */
     private JsonNode query(String path, UrlQuery parameters) {
         if (!flags.names().contains("http-addr")) {
             return Json.mapper().missingNode();

@@ -59,7 +59,7 @@ final class HealthCommands {
     }
 
     /**
-     * Prints a report with the message of each problem in the color of its state.
+     * Prints a report and colors the message of each problem according to its state.
      *
      * @param overallState determines the color of the first line if that line is not a problem
      */

@@ -28,7 +28,8 @@ record HealthFormatter(ZonedDateTime now) {
 
     /**
      * Returns the output of {@code registry status}: the headline, followed by each problem that is
-     * not suppressed. A problem whose message is the headline replaces the headline.
+     * not suppressed. If a problem has the same message as the headline, it is printed in place of
+     * the headline.
      */
     List<String> lines(JsonNode summary) {
         var lines = new ArrayList<String>();
@@ -154,7 +155,10 @@ record HealthFormatter(ZonedDateTime now) {
         return text.isEmpty() ? "" : prefix + text;
     }
 
-    /** Fills a format with a local time and its age. Returns "" if the time is missing or null. */
+    /**
+     * Formats a timestamp with {@code format}, whose arguments are the local time and the age.
+     * Returns "" if the timestamp is missing or null.
+     */
     private String formatTime(String format, JsonNode time) {
         if (time.asText("").isEmpty()) {
             return "";

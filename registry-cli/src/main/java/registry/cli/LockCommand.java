@@ -35,8 +35,8 @@ final class LockCommand {
     private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
 
     /**
-     * The lower bound of {@code -timeout}, so that a free lock is acquired even if the timeout is
-     * shorter than a request.
+     * The minimum for {@code -timeout}. It leaves enough time to acquire a free lock even if the
+     * user's timeout is shorter than a request.
      */
     private static final Duration MIN_ACQUIRE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -136,7 +136,10 @@ final class LockCommand {
         }
     }
 
-    /** Removes the keys written during a failed acquisition, which would outlive the session. */
+    /**
+     * Removes the keys written during a failed acquisition, because they would otherwise outlive
+     * the session.
+     */
     private static void cleanUpQuietly(ClusterLock lock) {
         try {
             lock.release();
@@ -146,7 +149,10 @@ final class LockCommand {
         }
     }
 
-    /** Runs the child while monitoring the lock. Returns 2 if the child fails, and otherwise 0. */
+    /**
+     * Runs the child while monitoring the lock. Returns 2 if the child cannot be started or exits
+     * with an error. Returns 0 if it succeeds or this command terminates it.
+     */
     private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
             throws InterruptedException {
         printVerbose("Starting handler");

@@ -25,8 +25,8 @@ final class LockSession implements AutoCloseable {
     static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
-     * The time without a successful renewal after which the child must be terminated so that it is
-     * gone before the TTL expires.
+     * How long renewals may fail before the child is terminated. It leaves enough time for the
+     * child to exit before the TTL expires.
      */
     static final Duration RENEWAL_TIMEOUT = TTL.minus(KILL_GRACE_PERIOD).minusSeconds(1);
 
@@ -57,8 +57,8 @@ final class LockSession implements AutoCloseable {
      *
      * @param retries the number of consecutive failed reads to retry before a held lock is
      *     considered lost
-     * @param bindToNode whether the session is invalidated when its node fails; only exclusive
-     *     locks are then protected by a lock-delay
+     * @param bindToNode whether the session is invalidated when its node fails. This is safe only
+     *     for exclusive locks, because semaphores are not protected by a lock-delay.
      */
     static LockSession create(
             AgentConnection agent, String name, long retries, boolean bindToNode) {

@@ -28,8 +28,8 @@ public final class Main {
     private static final Set<String> VERSION = Set.of("-v", "-version", "--version");
 
     /**
-     * The commands that also accept flags after their arguments, which cannot be mistaken for
-     * flags.
+     * The commands that also accept flags after their positional arguments. This is safe because
+     * their arguments cannot be mistaken for flags.
      */
     private static final Pattern TRAILING_FLAG_COMMANDS =
             Pattern.compile(

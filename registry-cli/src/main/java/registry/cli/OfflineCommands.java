@@ -113,8 +113,8 @@ final class OfflineCommands {
     }
 
     /**
-     * Prints the compatible Consul version in Consul's format, which scripts parse. Without flags,
-     * the launcher script prints it without starting a JVM.
+     * Prints the compatible Consul version in Consul's format, which scripts parse. If no flags are
+     * given, the launcher script prints the version itself without starting a JVM.
      */
     static void version(Flags flags, Terminal terminal, AgentConnection agent) {
         switch (flags.get("format", "pretty")) {

@@ -53,8 +53,9 @@ record ServiceDiagnosis(
     }
 
     /**
-     * Returns the state of the service as the health summary names it. A service without instances
-     * is down if it had instances before, and unknown if it never had any or ACLs may hide them.
+     * Returns the state of the service, using the state names of the health summary. A service
+     * without instances is down if the health history has entries for it. It is unknown if there
+     * are no entries or if ACLs may hide its instances.
      */
     String state() {
         JsonNode problem = serviceProblem();
@@ -137,8 +138,8 @@ record ServiceDiagnosis(
     }
 
     /**
-     * Returns the other changes on the node of a cause shortly before it started, except
-     * recoveries.
+     * Returns the changes that happened on the failing check's node in the ten minutes before the
+     * failure. Recoveries and changes of the check itself are omitted.
      */
     private List<String> earlierChanges(JsonNode cause) {
         String since = cause.path("Since").asText("");

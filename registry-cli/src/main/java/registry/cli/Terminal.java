@@ -110,7 +110,10 @@ record Terminal(
         return new String(data(argument), StandardCharsets.UTF_8);
     }
 
-    /** Opens the file for {@code @FILE}, and otherwise returns the bytes of the argument itself. */
+    /**
+     * Opens an argument as a stream: the file for {@code @FILE}, and otherwise the bytes of the
+     * argument itself.
+     */
     static InputStream open(String argument) {
         if (!argument.startsWith("@")) {
             return new ByteArrayInputStream(argument.getBytes(StandardCharsets.UTF_8));

@@ -44,10 +44,10 @@ final class TestClusterCommand {
     static final String DIRECTORY_VARIABLE = "REGISTRY_TEST_CLUSTER";
 
     /**
-     * The supervisor script. It creates the cluster's directory, prints its path, and resumes the
-     * processes whose IDs it reads from standard input. When this JVM exits for any reason, it
-     * kills the agents and their checks and deletes the directory. An agent that is still starting
-     * then fails because its configuration is gone.
+     * The supervisor script. It creates the cluster's directory and prints its path. It then reads
+     * process IDs from standard input and sends them SIGCONT. When this JVM exits for any reason,
+     * the script kills the agents and their checks and deletes the directory. An agent that is
+     * still starting then fails because its configuration is gone.
      */
     private static final String SUPERVISOR_SCRIPT =
             """
@@ -135,8 +135,8 @@ final class TestClusterCommand {
                 agent.await(() -> agent.hasHealthyMembers(servers + clients));
             }
             printJsonLine(terminal, cluster.description());
-            // Watch the parent too, because another process may keep standard input open after it
-            // exits.
+            // Also watch the parent process, because another process may keep standard input open
+            // after the parent exits.
             while (ProcessHandle.current().parent().equals(parent)) {
                 String command = commands.poll(200, TimeUnit.MILLISECONDS);
                 if (command != null) {
@@ -163,9 +163,9 @@ final class TestClusterCommand {
     }
 
     /**
-     * Finds {@code count} consecutive free ports below the ephemeral range, and listens on the port
-     * before them. Holding the first port of a block of 100 reserves the block against other test
-     * clusters.
+     * Finds {@code count} consecutive free ports below the ephemeral range, and returns a listener
+     * on the preceding port. Ports are allocated in blocks of 100, and this listener prevents other
+     * test clusters from using the same block.
      */
     private static ServerSocket claimPorts(int count) throws IOException {
         InetAddress loopback = InetAddress.getLoopbackAddress();

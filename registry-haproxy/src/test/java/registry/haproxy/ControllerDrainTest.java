@@ -198,7 +198,7 @@ final class ControllerDrainTest extends ControllerFixture {
                 .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
     }
 
-    /** The agent reports half the weight and the drain state. */
+    /** The server's agent check reports a weight of 50% and the drain state. */
     @Test
     void preservesStateReportedByAgentCheck() throws Exception {
         try (var agent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress())) {

@@ -78,7 +78,7 @@ final class ControllerFaultTest extends ControllerFixture {
         }
     }
 
-    /** Other processes may reuse their ports moments later. */
+    /** Other processes may reuse the ports of deregistered instances immediately. */
     @Test
     void stopsServingServicesDeregisteredTogether() throws Exception {
         try (var one = new BackendServer("one")) {

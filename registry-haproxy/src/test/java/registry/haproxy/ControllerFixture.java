@@ -118,8 +118,8 @@ abstract class ControllerFixture {
     }
 
     /**
-     * Returns the ports of the backend's servers that are in service, or only -1 if HAProxy cannot
-     * be queried.
+     * Returns the ports of the backend's servers that are in service. If HAProxy cannot be queried,
+     * the result contains only -1.
      */
     Set<Integer> serving(String backend) {
         Set<Integer> ports = new TreeSet<>();

@@ -18,7 +18,8 @@ import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests that connections in old workers behave like all others after an operator reloads HAProxy.
+ * Tests that connections in old workers are routed and drained like those in the current worker
+ * after an operator reloads HAProxy.
  */
 final class ControllerReloadTest extends ControllerFixture {
     @Test
@@ -186,7 +187,7 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
-    /** Red Hat's stock configuration has this line. */
+    /** Red Hat's default configuration has a stats socket without {@code level admin}. */
     @Test
     void statsSocketWithoutAdminLevelDoesNotStopUpdates() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);

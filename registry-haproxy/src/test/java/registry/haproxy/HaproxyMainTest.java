@@ -246,7 +246,8 @@ class HaproxyMainTest {
             process.destroy();
             assertThat(process.waitFor(20, SECONDS)).isTrue();
 
-            // The new port shows that the address is combined with a current response.
+            // Change the port, to verify that the cached address is combined with a new response
+            // from the registry.
             registry.putWith(
                     "db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
             process = run(log);

@@ -126,7 +126,8 @@ final class HealthCheckTest extends ControllerFixture {
             start(service("mode: tcp"));
             awaitSavedState(primary.port(), slot -> slot.isUp());
             awaitSavedState(replica.port(), slot -> slot.hasFailedCheck());
-            // From here on, only saved state can tell the two apart.
+            // Stall the checks, so that only the saved state distinguishes the primary from the
+            // replica.
             primary.stallChecks();
             replica.stallChecks();
             reload();
@@ -139,7 +140,10 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
-    /** HAProxy warns when it loads a server as down, which would keep it from starting. */
+    /**
+     * HAProxy logs a warning when it loads a server as down. With {@code zero-warning}, that
+     * warning would prevent it from starting.
+     */
     @Test
     void savedStateIsCompatibleWithZeroWarning() throws Exception {
         try (var primary = new BackendServer("primary");

@@ -63,7 +63,7 @@ final class RecipesTest {
     @TempDir Path root;
     private SSLContext tls;
 
-    /** A way to reach a service through HAProxy. */
+    /** An address, host and path through which a client reaches a service in HAProxy. */
     private record Target(String service, int port, boolean tls, String host, String path) {}
 
     @TestFactory
@@ -260,7 +260,9 @@ final class RecipesTest {
                                                 || client.completed.get() >= goals.get(client)));
     }
 
-    /** A client that sends POST requests one after another. Neither it nor HAProxy retries them. */
+    /**
+     * A client that sends POST requests sequentially. Neither the client nor HAProxy retries them.
+     */
     private final class Client implements Runnable {
         private final Target target;
         private final boolean keepAlive;

@@ -21,8 +21,8 @@ final class RegistryBinary {
     private RegistryBinary() {}
 
     /**
-     * Returns the path of the command. It is in the directory that the system property {@code
-     * registry.home} names, or else is unpacked into the user's cache directory.
+     * Returns the path of the command. If the system property {@code registry.home} is set, that
+     * installation is used. Otherwise the tarball is unpacked into the user's cache directory.
      */
     static String path() throws IOException, InterruptedException {
         String home = System.getProperty("registry.home", "");

@@ -17,8 +17,8 @@ import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
 
 /**
- * The description from which {@link RequestBodyDecoder} builds a record. It is derived from the
- * same annotations that {@link Json} uses.
+ * The reflection metadata that {@link RequestBodyDecoder} needs to instantiate a record. It is
+ * derived from the same annotations that {@link Json} uses.
  */
 record GoRecord(Constructor<?> constructor, List<Component> parts) {
     /** The cached description of each record class. */

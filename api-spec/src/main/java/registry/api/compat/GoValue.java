@@ -17,8 +17,8 @@ import registry.api.json.Json;
  * A value in a request body, which is converted to Java types by the rules of Go's JSON decoder.
  * Null converts to the zero value of every type.
  *
- * @param path the path of the field for error messages, such as {@code Service.Weights}. An element
- *     has the path of its list, and the body itself has an empty path.
+ * @param path the path of the field for error messages, such as {@code Service.Weights}. List
+ *     elements share the path of their list. The path of the body itself is empty.
  */
 record GoValue(String path, JsonNode json) {
     private static final int MAX_QUOTED_LENGTH = 100;

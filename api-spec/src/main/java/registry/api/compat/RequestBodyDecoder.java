@@ -37,13 +37,13 @@ public final class RequestBodyDecoder {
 
     private static final JsonFactory FACTORY = factory();
 
-    /** The values that leave a nullable component null. */
+    /** The values that are decoded as null if the component is nullable. */
     private static final Set<Object> EMPTY_VALUES =
             Set.of("", Duration.ZERO, Json.mapper().createObjectNode());
 
     /**
-     * Fields of features that the registry does not have. Current Consul clients always send them,
-     * so they are accepted while they are unset.
+     * The fields of unsupported Consul features. Current Consul clients always send them, so they
+     * are accepted if they are unset or have the value {@code default}.
      */
     private static final Set<String> UNSUPPORTED =
             Set.of(
@@ -126,9 +126,10 @@ public final class RequestBodyDecoder {
 
     /**
      * Reads the body of an internal RPC, which an agent wrote with {@link Json#write}. Any peer can
-     * send one, so it has the same limits as the body of an HTTP request.
+     * send an RPC, so the limits for HTTP request bodies also apply here.
      *
-     * @throws ApiException BAD_REQUEST if it is not an object of that type
+     * @throws ApiException with {@code BAD_REQUEST} if the body is not a valid object of the given
+     *     type
      */
     public static <T> T readInternal(byte[] json, Class<T> type) {
         try (JsonParser parser = FACTORY.createParser(json)) {
@@ -267,8 +268,8 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Removes all the given names and returns the first value that is not JSON null, or null if
-     * there is none.
+     * Marks all the given fields as read and returns the first value that is not JSON null, or null
+     * if there is none.
      */
     private @Nullable GoValue take(List<String> spellings) {
         GoValue found = null;

@@ -40,13 +40,13 @@ public final class WatchJsonDefaults {
         return all;
     }
 
-    /** Completes the check definitions in a list of service entries, in place. */
+    /** Adds the missing fields to the check definitions in a list of service entries, in place. */
     public static JsonNode entries(JsonNode entries) {
         entries.forEach(entry -> checks(entry.path("Checks")));
         return entries;
     }
 
-    /** Completes the definitions in a list of checks, in place. */
+    /** Adds the missing fields to the definitions in a list of checks, in place. */
     public static JsonNode checks(JsonNode checks) {
         for (JsonNode check : checks) {
             if (check.path("Definition") instanceof ObjectNode given) {

@@ -6,8 +6,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a record whose unknown fields Consul accepts in request bodies. Unlike Jackson's {@code
- * ignoreUnknown}, this does not affect {@link StrictJson}.
+ * Marks a record for which Consul ignores unknown fields in request bodies. Unlike Jackson's {@code
+ * ignoreUnknown}, this annotation does not affect {@link StrictJson}.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.TYPE)

@@ -16,13 +16,16 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 
-/** Reads JSON that must not lose any information, such as the commands in the Raft log. */
+/**
+ * Reads JSON and rejects unknown fields and enum constants. Use it where ignoring data is unsafe,
+ * such as for the commands in the Raft log.
+ */
 public final class StrictJson {
     /**
-     * The reader of one type.
+     * The reader for one type.
      *
-     * @param hasUnwrapped whether the type contains a {@link JsonUnwrapped} component. Jackson
-     *     ignores unknown fields next to one, so they are found in a second pass.
+     * @param hasUnwrapped whether the type contains a {@link JsonUnwrapped} component. Jackson does
+     *     not report unknown fields in such a type, so a second pass checks for them.
      */
     private record Decoder(ObjectReader reader, boolean hasUnwrapped) {}
 
@@ -56,7 +59,7 @@ public final class StrictJson {
         } catch (IOException e) {
             if (e instanceof InvalidFormatException invalid && invalid.getTargetType().isEnum()) {
                 throw new UnknownFieldException(
-                        "it has the unknown enum constant \"%s\"".formatted(invalid.getValue()));
+                        "unknown enum constant \"%s\"".formatted(invalid.getValue()));
             }
             throw new UncheckedIOException(e);
         }
@@ -118,6 +121,6 @@ public final class StrictJson {
     }
 
     private static UnknownFieldException unknownField(String name) {
-        return new UnknownFieldException("it has the unknown field \"%s\"".formatted(name));
+        return new UnknownFieldException("unknown field \"%s\"".formatted(name));
     }
 }

@@ -21,7 +21,8 @@ public final class Strings {
     }
 
     /**
-     * Returns the longest common prefix of two strings, neither of which is a prefix of the other.
+     * Returns the longest common prefix of two strings. Neither string may be a prefix of the
+     * other.
      */
     public static String commonPrefix(String a, String b) {
         int length = 0;

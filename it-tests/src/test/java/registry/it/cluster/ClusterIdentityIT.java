@@ -249,7 +249,8 @@ final class ClusterIdentityIT {
                                     && !webInstances(newServer).isEmpty());
             assertThat(Duration.ofNanos(System.nanoTime() - lastResponse))
                     .isGreaterThan(ADOPTION_DELAY);
-            assertThat(client.agent().log()).containsPattern("WARN.*adopt");
+            assertThat(client.agent().log())
+                    .containsPattern("WARN.*previous cluster is unreachable");
         }
     }
 
@@ -286,7 +287,8 @@ final class ClusterIdentityIT {
             staging.restart();
 
             setClusterName(stagingClient, "staging");
-            assertThat(stagingClient.agent().log()).doesNotContainPattern("WARN.*adopt");
+            assertThat(stagingClient.agent().log())
+                    .doesNotContainPattern("WARN.*previous cluster is unreachable");
             join(staging, server);
             eventually().untilAsserted(() -> assertReportsTwoClusters(server, "staging"));
             staging.kill();

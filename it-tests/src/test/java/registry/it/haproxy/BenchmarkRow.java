@@ -82,7 +82,7 @@ enum BenchmarkRow {
     private final String bestKnown;
     private final double target;
 
-    /** Creates a count that is only reported and has no target. */
+    /** Creates a row for a count that has no target. */
     BenchmarkRow(String label) {
         this(label, "", "", Double.POSITIVE_INFINITY);
     }

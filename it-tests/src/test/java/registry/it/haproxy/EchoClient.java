@@ -189,7 +189,8 @@ final class EchoClient implements AutoCloseable {
         try {
             socket.getOutputStream().write(frame.array());
         } catch (IOException e) {
-            // The next read reports the GOAWAY that preceded the close, or else fails.
+            // Ignore the error. The next read either reports the GOAWAY that preceded the close or
+            // fails.
         }
     }
 

@@ -104,9 +104,9 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that {@code registry-haproxy} replaces an outdated report after its agent restarts,
-     * because the cluster's health summary uses the stored report until then. It must keep its
-     * session; with a new session, the report would briefly be missing.
+     * Verifies that {@code registry-haproxy} replaces an outdated report after its agent restarts.
+     * Until then, the cluster's health summary uses the outdated report. The controller must keep
+     * its session, because the report would briefly be missing with a new session.
      */
     @Test
     void replacesOutdatedReportAfterAgentRestart() throws Exception {

@@ -169,7 +169,10 @@ final class LoadGenerator implements AutoCloseable {
         return sent.get();
     }
 
-    /** Blocks until as many more requests have been sent as the rate yields in {@code time}. */
+    /**
+     * Blocks until the generator has sent the number of requests that corresponds to {@code time}
+     * at its rate.
+     */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);
         Awaitility.await()

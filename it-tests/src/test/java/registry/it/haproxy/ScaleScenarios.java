@@ -203,8 +203,8 @@ record ScaleScenarios(
     /**
      * Makes one change and returns the milliseconds until HAProxy has applied it. After the initial
      * removals, even-numbered changes deregister an instance and odd-numbered changes register one
-     * again. An instance is registered again only after its removal has been observed, which could
-     * otherwise be missed.
+     * again. An instance is registered again only after its removal was seen in HAProxy. Otherwise,
+     * the measurement could miss the removal.
      */
     private double change(int number, BlockingQueue<Integer> removed) throws InterruptedException {
         boolean isRemoval = number % 2 == 0 || number < ABSENT_INSTANCES;

@@ -67,7 +67,10 @@ final class TrafficAudit {
         removalDeadlines.put(instance, Instant.now().plus(REMOVAL_MARGIN));
     }
 
-    /** Returns whether late traffic to an instance that has left would have been noticed by now. */
+    /**
+     * Returns whether a removed instance has been observed long enough to detect late traffic to
+     * it.
+     */
     boolean isObservationComplete(String instance) {
         return removalDeadlines.get(instance).plus(drain).plusSeconds(5).isBefore(Instant.now());
     }

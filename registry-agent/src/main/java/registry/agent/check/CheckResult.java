@@ -3,8 +3,8 @@ package registry.agent.check;
 import registry.api.HealthCheck;
 
 /**
- * The result of one check run. The output is human-readable text that is already truncated to the
- * check's output limit.
+ * The result of one check run. The output is human-readable text. Any response body or command
+ * output in it is already truncated to the check's output limit.
  */
 public record CheckResult(String status, String output) {
     static CheckResult passing(String output) {

@@ -27,8 +27,9 @@ public final class CheckScheduler {
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The minimum range of the random delay (jitter) before a check's first run. With many checks
-     * waiting for their first run, the range is {@link #JITTER_PER_CHECK} for each of them.
+     * The minimum range of the random delay (jitter) before a check's first run. The range is the
+     * larger of this value and {@link #JITTER_PER_CHECK} times the number of checks waiting for
+     * their first run.
      */
     private static final Duration MIN_JITTER = Duration.ofMillis(100);
 
@@ -145,7 +146,7 @@ public final class CheckScheduler {
         private final Consumer<CheckResult> listener;
         private final Thread thread;
 
-        /** A signal that has a permit when an early run has been requested. */
+        /** A semaphore that is released to request an early run. */
         private final Semaphore runRequested = new Semaphore(0);
 
         private int successes;

@@ -126,7 +126,9 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
         return number < CODE_NAMES.size() ? CODE_NAMES.get(number) : "Code(" + code + ")";
     }
 
-    /** Returns the status in a {@code HealthCheckResponse}; 0 (UNKNOWN) if it has none. */
+    /**
+     * Returns the status in a {@code HealthCheckResponse}, or 0 (UNKNOWN) if the field is absent.
+     */
     private static int servingStatus(byte[] body) throws IOException {
         int length = body.length - MESSAGE_PREFIX_BYTES;
         if (length < 0 || body[0] != 0 || ByteBuffer.wrap(body).getInt(1) != length) {

@@ -145,7 +145,10 @@ public record HttpCheckClient(
         }
     }
 
-    /** Returns whether gzip is requested and decoded transparently, by the rules of Go's client. */
+    /**
+     * Returns whether to request gzip and decode it transparently, following the rules of Go's HTTP
+     * client.
+     */
     private boolean requestsGzip() {
         return !header.containsKey("Accept-Encoding")
                 && !header.containsKey("Range")

@@ -60,8 +60,8 @@ public final class OutputTail {
     }
 
     /**
-     * Returns the retained bytes as UTF-8 text, without a leading character that was cut by the
-     * limit.
+     * Returns the retained bytes as UTF-8 text. Omits the first character if truncation has split
+     * it.
      */
     public synchronized String text() {
         byte[] last = last();

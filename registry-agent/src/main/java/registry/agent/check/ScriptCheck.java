@@ -24,8 +24,8 @@ public record ScriptCheck() implements Check {
     private static final File DEV_NULL = new File("/dev/null");
 
     /**
-     * Whether {@code setsid} from util-linux is available. Without it, only current descendants can
-     * be killed, and not orphaned processes.
+     * Whether {@code setsid} from util-linux is available. Without it, a timeout kills the
+     * command's descendants but misses orphaned processes.
      */
     private static final boolean HAS_SETSID = Files.isExecutable(Path.of("/usr/bin/setsid"));
 

@@ -151,8 +151,9 @@ final class TcpDialer {
     }
 
     /**
-     * Throws if a restricted check must not reach the host, which also applies through a proxy. A
-     * name that cannot be resolved locally is left to the proxy.
+     * Throws if the check is restricted and all addresses of the host are blocked. Used before
+     * connecting through a proxy. A name that cannot be resolved locally is allowed, because the
+     * proxy resolves it.
      */
     static void checkAllowed(String host, Duration timeout)
             throws IOException, InterruptedException {

@@ -83,8 +83,8 @@ public final class ConsulMigration {
 
     /**
      * Imports the registrations and the cluster state, if an import is pending. Must be called
-     * before the agent serves API requests. On a single server, blocks for up to a minute until it
-     * is the leader.
+     * before the agent serves API requests. On a single server, blocks for up to a minute until the
+     * server becomes the leader.
      *
      * @param server the local server, or null on a client agent
      * @throws IOException if the state of a single Consul server cannot be read. The agent must

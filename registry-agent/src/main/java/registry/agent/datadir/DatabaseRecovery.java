@@ -117,7 +117,7 @@ public final class DatabaseRecovery {
                                         ? moved.resolve(dataDir.relativize(file))
                                         : file)
                         .map(file ->
-                                "To restore the newest snapshot, then run \"registry snapshot restore %s\""
+                                "Then run \"registry snapshot restore %s\" to restore the newest snapshot"
                                         .formatted(file))
                         .orElse(
                                 "No snapshot was found; if you saved one elsewhere, load it with "

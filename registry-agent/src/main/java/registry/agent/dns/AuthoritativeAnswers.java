@@ -169,9 +169,9 @@ record AuthoritativeAnswers(
     }
 
     /**
-     * Returns whether a name without instances may have names below it, so that the response must
-     * be NODATA and not NXDOMAIN. This applies to an RFC 2782 label such as {@code _tcp}, and to
-     * the last labels of a tag that contains dots.
+     * Returns whether a name without instances may have subdomains, in which case the response must
+     * be NODATA instead of NXDOMAIN. This applies to an RFC 2782 label such as {@code _tcp}, and to
+     * the trailing labels of a tag that contains dots.
      */
     private static boolean isParent(String service, String tag, List<DnsInstance> all) {
         return tag.isEmpty()

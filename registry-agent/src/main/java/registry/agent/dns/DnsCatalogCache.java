@@ -37,8 +37,8 @@ import registry.server.health.UiEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 
 /**
- * The catalog reads for the DNS interface. Parsed responses are cached and reused for as long as
- * their index is unchanged.
+ * A cache of the catalog data that the DNS interface reads. A parsed response is reused for as long
+ * as its index is unchanged.
  */
 final class DnsCatalogCache {
     /**
@@ -109,10 +109,10 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Confirms with the servers that a datacenter does not exist, and returns normally if they do.
+     * Confirms with the servers that a datacenter does not exist.
      *
-     * @throws ApiException if the datacenter may still exist. Servers that have just started have
-     *     not yet discovered unreachable datacenters.
+     * @throws ApiException if the servers cannot confirm this. A server that has just started does
+     *     not yet know about datacenters that are unreachable.
      */
     void checkUnknown(String datacenter) {
         if (!mayBlock) {

@@ -11,7 +11,7 @@ import java.net.InetAddress;
 record DnsPeer(InetAddress address, InetAddress local) {
     /**
      * Returns whether the client is on this host or in a private network. The source address may be
-     * spoofed, but the response then still goes only to such a network.
+     * spoofed, but a spoofed private address cannot direct the response to a public network.
      */
     boolean isPrivate() {
         if (address.isLoopbackAddress()

@@ -32,9 +32,9 @@ import registry.rpc.ServerClient;
 
 /**
  * The DNS server, which listens for UDP and TCP on the configured addresses. One thread per address
- * receives UDP queries and answers them from memory. A query that has to wait for a server or a
- * recursor moves to a virtual thread, and is dropped if too many are already waiting. Each TCP
- * connection has a virtual thread.
+ * receives UDP queries and answers them from memory. A UDP query that must wait for a server or a
+ * recursor is handed to a virtual thread, or dropped if too many queries are already waiting. Each
+ * TCP connection is served by its own virtual thread.
  */
 public final class DnsServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DnsServer.class);

@@ -36,7 +36,7 @@ sealed interface QuestionName {
     Nonexistent NONEXISTENT = new Nonexistent();
 
     /**
-     * The keywords that have names below them. The others require a service mesh, which is not
+     * The keywords that this agent serves. The other keywords require a service mesh, which is not
      * supported.
      */
     Set<String> SUPPORTED_KEYWORDS = Set.of("node", "service", "query", "addr");

@@ -59,8 +59,8 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     }
 
     /**
-     * Returns the limits for a UDP query. A client on a private network gets responses as large as
-     * it accepts.
+     * Returns the limits for a UDP query. The size limit is the client's advertised buffer size,
+     * and is reduced further for clients on public networks.
      */
     static ResponseTruncator udp(
             Message query, int queryBytes, DnsPeer client, AgentConfig.Dns config) {
@@ -155,7 +155,8 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
 
     /**
      * Returns whether all answers have a positive TTL and every CNAME target is resolved within the
-     * response. A response without answers is evaluated by its authority records.
+     * response. For a response without answers, the TTLs of the authority records are checked
+     * instead.
      */
     private static boolean isCacheable(ResponseBuilder response) {
         List<Record> maxAnswers =

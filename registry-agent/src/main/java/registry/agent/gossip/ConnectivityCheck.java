@@ -10,11 +10,13 @@ import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView.ProbeResult;
 
 /**
- * Finds out why a neighbor's heartbeats do not arrive although the neighbor is alive. Thread-safe.
+ * A diagnostic that determines why a live neighbor's heartbeats do not arrive. This class is
+ * thread-safe.
  *
- * <p>Gossip uses a TCP connection in both directions, regardless of which member opened it. A
- * member with an unreachable advertised address therefore stays alive, and has the same symptom as
- * one behind a firewall that blocks UDP. New TCP connections distinguish the causes:
+ * <p>Gossip uses each TCP connection in both directions, regardless of which member opened it. A
+ * member with an unreachable advertised address therefore stays alive, and looks the same as a
+ * member behind a firewall that blocks UDP. This class opens new TCP connections to distinguish the
+ * causes:
  *
  * <ol>
  *   <li>This node probes the neighbor. A failure means that the neighbor's address is unreachable.

@@ -25,8 +25,8 @@ final class Displacements {
     static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
 
     /**
-     * The largest clock lag at which a member still accepts, and can therefore refute, every held
-     * record.
+     * How far a member's clock may lag behind this node's while the member still accepts every held
+     * record. A member cannot refute a record that it rejects.
      */
     private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
 

@@ -48,7 +48,8 @@ class Dissemination {
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The minimum interval between two full-table responses, multiplied by the number of members.
+     * The minimum interval between two full-table responses is this value times the number of
+     * members.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -69,10 +70,7 @@ class Dissemination {
     private long nextComparison;
     private long nextFullSyncAt = Long.MIN_VALUE;
 
-    /**
-     * The table digest at the last periodic comparison. The next field holds the time when it last
-     * changed.
-     */
+    /** The table digest at the last periodic comparison. */
     private long lastDigest;
 
     private long digestChangedAt;
@@ -149,10 +147,10 @@ class Dissemination {
     }
 
     /**
-     * Sends a message to all neighbors if it includes its originator's record, and otherwise only
-     * to the successor in each ring.
+     * Sends a message to the neighbors. A message that includes its originator's record goes to all
+     * neighbors. Any other message goes only to the successor in each ring.
      *
-     * @param from the process from which the message was received, which is skipped; may be null
+     * @param from the process that sent the message to this node, which is skipped; may be null
      */
     void sendToNeighbors(GossipMessage message, @Nullable UUID from) {
         List<ProbeTarget> receivers =

@@ -54,7 +54,7 @@ class FailureDetector {
     private static final long PROBE_INTERVAL_MILLIS = 200;
 
     /**
-     * How long a process may be silent before it has failed. A five-second outage must be
+     * How long a process may be silent before it is considered failed. A five-second outage must be
      * tolerated, so the timeout also covers the heartbeat interval before the outage and the probe
      * after it.
      */
@@ -79,12 +79,16 @@ class FailureDetector {
      */
     private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
 
-    /** How long a neighbor's heartbeats must be missing before its responses to pings count. */
+    /**
+     * How long a neighbor's heartbeats must be missing before a ping response suggests that UDP is
+     * blocked.
+     */
     private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * How long a neighbor must then respond to pings, still without heartbeats, before this is
-     * reported. After a pause or a partition, a response can arrive just before the next heartbeat.
+     * How long a neighbor with overdue heartbeats must keep responding to pings before the missing
+     * heartbeats are reported. The delay avoids false reports after a pause or a partition, when a
+     * response can arrive just before the next heartbeat.
      */
     private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
@@ -190,8 +194,8 @@ class FailureDetector {
     }
 
     /**
-     * Stops probing a process after its record has changed. A neighbor is not affected, because its
-     * state depends only on this node's own observations.
+     * Stops probing a process after its record has changed. Has no effect on a neighbor, because
+     * this node evaluates its neighbors only by its own observations.
      */
     void endSuspicion(UUID process) {
         peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
@@ -274,8 +278,8 @@ class FailureDetector {
                     now - peer.aliveAt);
             peer.isProbed = true;
             peer.nextProbe = now;
-            // Round 0 is a TCP ping only. A process that is merely silent skips it and starts with
-            // UDP.
+            // Round 0 sends only a TCP ping. If silence is the only reason for the suspicion, skip
+            // that round and start with UDP.
             peer.probeRound = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
         }
         if (now < peer.nextProbe) {
@@ -395,8 +399,8 @@ class FailureDetector {
 
     /**
      * Records a refused connection, which shows that the host is up but no agent is listening. The
-     * agent may be restarting, so it fails immediately only if it is leaving or {@link
-     * ProbeTarget#failsWhenRefused} is set.
+     * agent may be restarting, so it is considered failed immediately only if it is leaving or
+     * {@link ProbeTarget#failsWhenRefused} is set.
      */
     void onRefused(InetSocketAddress address) {
         for (ProbeTarget peer : peers.values()) {

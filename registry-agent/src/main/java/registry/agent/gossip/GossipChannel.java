@@ -15,8 +15,8 @@ final class GossipChannel extends JChannel {
     static final String CLUSTER = "registry";
 
     /**
-     * Builds the protocol stack by hand. The standard JGroups constructor looks up the default of
-     * every field by reflection, which takes most of its running time.
+     * Builds the protocol stack manually, because the standard JGroups constructor is slow: it
+     * looks up the default value of every field by reflection.
      *
      * @param process the ID of this process, which is used as its JGroups address
      * @param upperProtocol the layer above the transport; a {@link GossipEventLoop} except in tests

@@ -110,7 +110,7 @@ public final class GossipMembership implements Membership {
     private volatile long lastJoinAttempt;
 
     /**
-     * Whether the listeners have been notified of the latest change. Used to coalesce bursts of
+     * Whether the listeners have been notified of the latest change. This flag coalesces bursts of
      * changes.
      */
     private final AtomicBoolean listenersNotified = new AtomicBoolean(true);
@@ -220,8 +220,8 @@ public final class GossipMembership implements Membership {
 
     /**
      * Runs {@link #open} on a background thread. Finding other members can take seconds when all
-     * agents start together, and a server that has its Raft peers on disk, or has no peers, does
-     * not need to wait.
+     * agents start together. A server does not need to wait for this if its Raft peers are stored
+     * on disk or if it is the only server.
      *
      * @throws IOException if the TCP port cannot be bound. This is checked synchronously, so that
      *     startup fails before any cluster state is written.
@@ -261,9 +261,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Makes this node a member that others can see. The agent calls this when its startup can no
-     * longer fail and its checks are running. Blocks until a server has acknowledged the
-     * announcement, for at most one second.
+     * Makes this node visible to other members. The agent calls this method once its startup can no
+     * longer fail and its checks are running. Blocks for up to one second until a server has
+     * acknowledged the announcement.
      */
     public void announce() {
         protocol.accept(new ProtocolEvent.Started());
@@ -346,7 +346,10 @@ public final class GossipMembership implements Membership {
         schedule(() -> retryJoin(Math.min(2 * backoffMillis, limit)), delayMillis);
     }
 
-    /** Saves the current members, and records that they have accepted this node's key. Blocks. */
+    /**
+     * Saves the current members and confirms the provisional keyring, because those members have
+     * accepted this node's key. Blocks on disk I/O.
+     */
     private void persistJoin() {
         seeds.write();
         try {

@@ -12,8 +12,8 @@ import registry.api.json.Json;
  * @param self the record of the member that created the message, or null if it is omitted
  * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
  * @param members records of other members
- * @param ask whether the sender requests the receiver's full member table, or only the receiver's
- *     record if {@code self} is not the sender's
+ * @param ask whether the sender requests the receiver's full member table. If {@code self} is not
+ *     the sender's record, the receiver responds only with its own record.
  * @param event a user event, or null
  * @param keyringAsk a keyring operation for the receiver to perform, or null
  * @param keyringAnswer the result of a keyring operation, or null
@@ -160,7 +160,10 @@ record GossipMessage(
                 null, 0, List.of(), false, event, keyringAsk, keyringAnswer, null, null);
     }
 
-    /** Returns this broadcast without anything else that its sender included. */
+    /**
+     * Returns a copy of this broadcast for forwarding, without the other members' records, the
+     * table request, the comparison and the envelope.
+     */
     GossipMessage forForwarding() {
         return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);
     }

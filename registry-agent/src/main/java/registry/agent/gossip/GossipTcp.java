@@ -24,9 +24,9 @@ import registry.common.limit.ClientQuota;
 import registry.common.util.ByteArrays;
 
 /**
- * The JGroups TCP transport, adapted so that sending never blocks and incoming messages are limited
- * in size and time. The JGroups sender threads are not used, because the sockets from {@link
- * GossipSockets} queue outgoing data themselves.
+ * The JGroups TCP transport, adapted so that sending never blocks and incoming messages have a size
+ * limit and a read timeout. The JGroups sender threads are not used, because the sockets from
+ * {@link GossipSockets} queue outgoing data themselves.
  */
 final class GossipTcp extends TCP {
     /**
@@ -48,7 +48,7 @@ final class GossipTcp extends TCP {
     static final int MAX_MESSAGE_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 
     /**
-     * The size up to which a message does not count against the memory quota for incoming messages.
+     * The size of the largest message that is exempt from the memory quota for incoming messages.
      */
     private static final int QUOTA_THRESHOLD_BYTES = 16 << 10;
 
@@ -56,8 +56,8 @@ final class GossipTcp extends TCP {
     private static final long CLOCK_INTERVAL_MILLIS = 5_000;
 
     /**
-     * The time after which an unused connection is closed. Table comparisons between neighbors are
-     * more frequent.
+     * The time after which an unused connection is closed. Periodic table comparisons normally keep
+     * the connections between neighbors open.
      */
     private static final long IDLE_TIMEOUT_MILLIS = 300_000;
 

@@ -32,8 +32,8 @@ final class KeyringManager implements AutoCloseable {
     private static final long OPERATION_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * The number of times that a request is sent at most. Removing a key closes the connections
-     * that use it, which can lose a request or response in transit.
+     * The maximum number of times that a request is sent. Removing a key closes the connections
+     * that use it, so a request or response can be lost in transit.
      */
     private static final int MAX_ATTEMPTS = 4;
 

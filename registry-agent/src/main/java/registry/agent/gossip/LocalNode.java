@@ -24,8 +24,8 @@ final class LocalNode {
     final RandomGenerator random;
 
     /**
-     * The last process seen that has this node's name or ID and a longer uptime, or null. Any
-     * thread may read this field.
+     * The most recently seen process that has this node's name or ID and a longer uptime, or null.
+     * Any thread may read this field.
      */
     volatile @Nullable MemberRecord olderRival;
 
@@ -112,9 +112,9 @@ final class LocalNode {
     }
 
     /**
-     * Checks a record that has this node's process ID, name or node ID. If this node did not write
-     * the record and other members could prefer it, raises the local incarnation above the
-     * record's.
+     * Prepares to refute a record that has this node's process ID, name or node ID. Raises the
+     * local incarnation above the record's if the record would otherwise take precedence and this
+     * node did not write it.
      *
      * @return whether this node must announce a new version of its record
      */

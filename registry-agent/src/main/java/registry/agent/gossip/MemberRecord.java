@@ -58,12 +58,15 @@ record MemberRecord(
      */
     static final long INCARNATION_MARGIN_MILLIS = Duration.ofDays(365_000).toMillis();
 
-    /** Returns the member's datacenter, or an empty string if the record names none. */
+    /** Returns the member's datacenter, or an empty string if the record has no {@code dc} tag. */
     String datacenter() {
         return tags.getOrDefault("dc", "");
     }
 
-    /** Returns whether a record that was received from the network may be used at all. */
+    /**
+     * Returns whether a record received from the network has a valid name, address, ports and
+     * incarnation.
+     */
     boolean isWellFormed(long wallMillis) {
         InetSocketAddress socketAddress = socketAddress();
         // Only the canonical form of an address is accepted, so that per-address limits cannot be
@@ -139,8 +142,9 @@ record MemberRecord(
     }
 
     /**
-     * Returns the record to store in place of {@code replaced}. This is the same record, except
-     * that its version never decreases within an incarnation.
+     * Returns the record to store in place of {@code replaced}. If {@code replaced} has the same
+     * incarnation and a higher version, the result keeps that version, so that stored versions
+     * never decrease.
      */
     MemberRecord asReplacementOf(MemberRecord replaced) {
         return replaced.incarnation == incarnation && replaced.version > version

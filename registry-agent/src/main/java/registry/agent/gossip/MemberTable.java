@@ -26,8 +26,8 @@ import registry.rpc.membership.MembershipView.State;
  * are reaped. Tables converge regardless of the order in which records arrive, and {@link
  * #supersedes} does not compare the timestamps of different nodes. This class is thread-safe.
  *
- * <p>{@link registry.server.leader.SerfHealthReconciler} removes the node of a failed member from
- * the catalog after the same timeout.
+ * <p>{@link registry.server.leader.SerfHealthReconciler} removes a failed member's node from the
+ * catalog after the same timeout that this table uses to reap the member.
  */
 final class MemberTable {
     private static final Logger log = LoggerFactory.getLogger(MemberTable.class);
@@ -36,12 +36,15 @@ final class MemberTable {
     static final int MAX_RECORD_BYTES = 16 << 10;
 
     /**
-     * The maximum size of all records as JSON, which is about 5,000 ordinary members. The whole
-     * table always fits in one message.
+     * The maximum size of all records as JSON, which is enough for about 5,000 typical members. The
+     * whole table always fits in one message.
      */
     static final int MAX_TABLE_BYTES = 3 << 20;
 
-    /** The order in which departed members are evicted: those that left first, then the oldest. */
+    /**
+     * The order in which departed members are evicted: left members before failed members, and the
+     * oldest first within each group.
+     */
     private static final Comparator<MemberRecord> EVICTION_ORDER =
             Comparator.comparing((MemberRecord member) -> member.state() == State.FAILED)
                     .thenComparingLong(MemberRecord::since)
@@ -130,9 +133,9 @@ final class MemberTable {
     }
 
     /**
-     * Evicts departed members until a record fits. A live member is never evicted, and a departed
-     * member only evicts those that come earlier in the eviction order, so that all tables
-     * converge.
+     * Evicts departed members until a record fits, and returns whether it fits. Live members are
+     * never evicted. A departed member's record evicts only members that precede it in the eviction
+     * order, so that all tables converge.
      */
     @GuardedBy("this")
     private boolean makeRoom(MemberRecord update, int bytes) {

@@ -37,8 +37,9 @@ public interface Membership extends MembershipView, AutoCloseable {
     void forceLeave(String node, boolean prune);
 
     /**
-     * Registers a listener that is called once, with the reason, if this node cannot continue: a
-     * live member has its name or ID, or {@code retry_max} join attempts have failed.
+     * Registers a listener that is called once, with the reason, if this node cannot continue. This
+     * happens if a live member has its name or ID, or if no member was found within {@code
+     * retry_max} times {@code retry_interval}.
      */
     void onFatal(Consumer<String> listener);
 

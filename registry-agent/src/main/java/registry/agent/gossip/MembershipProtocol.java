@@ -109,8 +109,8 @@ class MembershipProtocol {
     private List<MemberRecord> failed = List.of();
 
     /**
-     * The members that were reported as failed and that this node does not probe itself, in
-     * deadline order.
+     * The pending failure reports, in deadline order, for members that this node does not probe
+     * itself.
      */
     private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
 
@@ -260,8 +260,9 @@ class MembershipProtocol {
 
     /**
      * Contacts the next seed, skipping addresses at which a live member is known. A node that
-     * already knows other members only compares digests. Otherwise a busy server that all nodes
-     * consider failed would have to send its full table to each of them.
+     * already knows other members compares digests instead of requesting the full table. Otherwise
+     * an overloaded server that all nodes consider failed would have to send its table to each of
+     * them.
      */
     private void contactNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
@@ -278,7 +279,9 @@ class MembershipProtocol {
         return member.isLive() && !member.process().equals(node.id());
     }
 
-    /** Returns whether {@link #reconnect} already contacts the node that a seed expects. */
+    /**
+     * Returns whether a seed refers to a failed member, which {@link #reconnect} already contacts.
+     */
     private boolean isReconnected(Seed seed) {
         return failed.stream()
                 .anyMatch(member ->
@@ -477,7 +480,7 @@ class MembershipProtocol {
                 && record.datacenter().equals(node.record().datacenter());
     }
 
-    /** Responds to a join request, or reports the response to one. */
+    /** Responds to a join request, or passes a join response to the agent. */
     private void onEnvelope(MemberRecord sender, GossipMessage.Envelope envelope) {
         if (envelope.joinAddress().isEmpty()) {
             return;
@@ -493,8 +496,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles the sender's record of itself, which is stored unless a live process has its name or
-     * ID.
+     * Handles the sender's own record. The record is not stored if the sender is still starting, or
+     * if it conflicts with a live process that it does not replace.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -503,10 +506,10 @@ class MembershipProtocol {
         }
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
-                // Send the current holder's record to the sender. A sender at another address then
-                // contacts the holder itself. At the same address, this is probably a delayed
-                // message from an exited process, and the sender refutes the record if it is still
-                // running.
+                // Send the current name holder's record to the sender. If the sender has a
+                // different address, it then contacts the holder directly. If it has the same
+                // address, this is probably a delayed message from an exited process. A sender
+                // that is still running refutes the holder's record.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -590,8 +593,9 @@ class MembershipProtocol {
 
     /**
      * Handles a member record received through gossip. A report that a live member has failed or
-     * left only makes it a suspect, which gives it time to refute the report. Only servers and the
-     * member's neighbors probe it, because a busy member could not respond to hundreds of nodes.
+     * left is not applied immediately: the member becomes a suspect and has time to refute the
+     * report. Only servers and the member's neighbors probe it, because a busy member could not
+     * respond to hundreds of nodes.
      */
     private void onUpdate(MemberRecord update, UUID from) {
         if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {
@@ -714,7 +718,9 @@ class MembershipProtocol {
             if (update.replaces(earlier)) {
                 confirm(
                         earlier.process(),
-                        true); // This matters only if the earlier process had a different name.
+                        true); // The merge has already replaced the earlier process's record unless
+                               // that process had a different
+                // name.
             }
         }
     }

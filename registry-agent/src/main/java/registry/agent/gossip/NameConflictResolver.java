@@ -25,8 +25,8 @@ final class NameConflictResolver {
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
     /**
-     * How long claims must continue before this node gives up. A silent process is detected as
-     * failed in less time.
+     * How long claims must continue before this node gives up. This exceeds the time needed to
+     * detect that a silent process has failed.
      */
     private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
 
@@ -77,8 +77,8 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records that this node currently has neighbors. A node counts as accepted once enough time
-     * has passed since it first had any, provided that no claim is active.
+     * Records that this node currently has neighbors. Marks the node as accepted if it first had
+     * neighbors more than 10.5 seconds ago and no claim is active.
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {
@@ -108,8 +108,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records a report that another process has this node's name or ID. Startup waits for that
-     * process to respond.
+     * Records another member's report that a different process has this node's name or ID. Reports
+     * delay startup until they stop, the holder refuses a connection, or {@link
+     * #CONFLICT_TIMEOUT_MILLIS} has passed.
      */
     synchronized void onConflictReported(long now) {
         reports.add(now);
@@ -135,7 +136,8 @@ final class NameConflictResolver {
     }
 
     /**
-     * Returns whether startup may continue, because no other process disputes the name.
+     * Returns whether startup may continue. Startup waits while claims are active, and while
+     * reports are active but for no longer than {@link #CONFLICT_TIMEOUT_MILLIS}.
      *
      * @param expectsOthers whether other members may exist, in which case startup waits up to one
      *     second for their records

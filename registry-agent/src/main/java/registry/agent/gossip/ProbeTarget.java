@@ -39,8 +39,8 @@ final class ProbeTarget {
     boolean heartbeatsMissing;
 
     /**
-     * The time at which probing starts even if the process has not been silent for long, or {@link
-     * #NEVER}.
+     * The time at which probing starts regardless of how long the process has been silent, or
+     * {@link #NEVER}.
      */
     long suspectAt = NEVER;
 

@@ -57,9 +57,11 @@ sealed interface ProtocolAction {
     record Changed() implements ForAgent {}
 
     /**
-     * The heartbeats of a neighbor do not arrive, although the neighbor responds to pings.
+     * A notification that a neighbor's heartbeats do not arrive, although the neighbor responds to
+     * pings.
      *
-     * @param neighbor null when the heartbeats of all neighbors arrive again
+     * @param neighbor the affected neighbor, or null if the heartbeats of all neighbors arrive
+     *     again
      */
     record HeartbeatsMissing(@Nullable MemberRecord neighbor) implements ForAgent {}
 

@@ -134,7 +134,9 @@ final class RetryJoin {
         return List.copyOf(names);
     }
 
-    /** Returns the join addresses and the remembered members. May block. */
+    /**
+     * Returns a seed for each join address and each remembered member. May block on DNS lookups.
+     */
     List<Seed> seeds() {
         Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
         addresses().forEach(address -> seeds.put(address, Seed.joinAddress(address)));
@@ -150,7 +152,10 @@ final class RetryJoin {
         return List.copyOf(seeds.values());
     }
 
-    /** Returns the join addresses, without names that cannot be resolved now. May block. */
+    /**
+     * Resolves the join addresses, skipping this node's addresses and names that cannot be
+     * resolved. May block on DNS lookups.
+     */
     Set<InetSocketAddress> addresses() {
         Set<InetSocketAddress> resolved = new LinkedHashSet<>();
         for (String name : names()) {

@@ -6,8 +6,9 @@ import registry.common.net.IpAddresses;
 /**
  * An address at which a member may be found.
  *
- * @param nodeId the node that was last seen at a remembered address, and the only node that may
- *     respond there. Empty for a join address, where any member of the datacenter may respond.
+ * @param nodeId the ID of the node that was last seen at a remembered address; any other node there
+ *     ignores the request. Empty for a join address, where any member of the datacenter may
+ *     respond.
  */
 record Seed(InetSocketAddress address, String nodeId) {
     static Seed joinAddress(InetSocketAddress address) {

@@ -12,7 +12,7 @@ import registry.common.os.TextFiles;
 
 /**
  * The allowlist for the {@code Host} header, which protects against DNS rebinding. An attacker can
- * point any name in their own domain at this agent, but none of these names.
+ * point a name in their own domain at this agent, but does not control the names on this list.
  */
 final class AllowedHosts {
     private static final Path HOSTNAME_FILE = Path.of("/proc/sys/kernel/hostname");
@@ -55,8 +55,8 @@ final class AllowedHosts {
     }
 
     /**
-     * Returns whether the name cannot exist in public DNS, such as a container name or the name of
-     * a Kubernetes service whose sidecar proxies requests.
+     * Returns whether the name cannot exist in public DNS. Examples are container names and the
+     * Kubernetes service names that a sidecar proxy passes on.
      */
     static boolean isPrivate(String host) {
         String name = normalize(host);

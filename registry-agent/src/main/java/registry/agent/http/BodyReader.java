@@ -21,14 +21,14 @@ import registry.rpc.RouteFlag;
  */
 final class BodyReader {
     /**
-     * The maximum excess that is drained from an oversized body, so that the client can read the
-     * error response.
+     * The maximum number of bytes beyond the size limit that are read and discarded, so that the
+     * client can receive the error response.
      */
     private static final long MAX_DRAINED_EXCESS_BYTES = 8 << 20;
 
     /**
-     * The maximum body size that is drained for a request rejected by its headers, as in Go's
-     * net/http.
+     * The maximum body size that is drained for a request that was rejected based on its headers,
+     * as in Go's net/http.
      */
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
@@ -72,8 +72,8 @@ final class BodyReader {
     }
 
     /**
-     * Drains the body of a request that was rejected by its headers. Otherwise a client that sends
-     * the body separately would see a closed connection instead of the response.
+     * Drains the body of a request that was rejected based on its headers. Otherwise a client that
+     * sends the body separately would see a closed connection instead of the response.
      *
      * @return whether the connection can be kept open
      */

@@ -53,8 +53,8 @@ final class HttpAccessRules {
      *
      * <p>In a DNS rebinding attack, a web page points its own domain name at the agent. The browser
      * then treats the agent as the page's origin, and only {@code Host} reveals the attack. The
-     * check applies to all clients on loopback addresses, and elsewhere only to {@linkplain
-     * BrowserDetector browsers}.
+     * check always applies to {@linkplain BrowserDetector browsers}. Other clients are checked only
+     * if they connect from a loopback address and the host could be a public DNS name.
      *
      * @param client the client's address, or null on a Unix socket, which a web page cannot reach
      */

@@ -17,8 +17,8 @@ import registry.rpc.ApiResponse;
 
 /**
  * The middleware that enforces {@code limits.http_max_conns_per_client}. Requests on excess
- * connections get status 429. When the limit for all clients is reached, the least recently used
- * connection of the client with the most connections is closed.
+ * connections get status 429. When the total connection limit is reached, the client with the most
+ * connections loses its least recently used one.
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
     /** How long an excess connection stays open to receive a request and the 429 response. */

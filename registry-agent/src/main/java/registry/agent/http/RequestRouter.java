@@ -152,7 +152,7 @@ final class RequestRouter {
 
     /**
      * Returns whether the path may end with a service or check ID. Such paths are not cleaned or
-     * filtered, because an ID can contain any character and must remain possible to deregister.
+     * filtered, because an ID can contain any character and clients must be able to deregister it.
      */
     private static boolean isRegistrationPath(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");
@@ -206,8 +206,8 @@ final class RequestRouter {
     }
 
     /**
-     * Returns an error if the request names a non-default namespace or partition or a peer cluster,
-     * and otherwise null.
+     * Returns an error if the request specifies a non-default namespace, a non-default partition or
+     * a peer cluster, and otherwise null.
      */
     private static @Nullable String tenancyError(ApiRequest request, boolean namespaced) {
         QueryString query = request.query();

@@ -36,8 +36,8 @@ final class RootHandler extends Handler.Abstract {
     }
 
     /**
-     * Writes an access log entry at DEBUG level when the request completes, which helps to trace
-     * unexpected changes to a client.
+     * Writes an access log entry at DEBUG level when the request completes. The entry helps
+     * operators find the client that made an unexpected change.
      */
     private static void logAccess(Request request, Routed routed) {
         if (LOG.isDebugEnabled()) {

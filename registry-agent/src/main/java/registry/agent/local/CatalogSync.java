@@ -125,7 +125,7 @@ final class CatalogSync implements AutoCloseable {
      */
     private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
-    /** The reason for each group that the servers currently reject. */
+    /** The rejection reason for each group that the servers currently reject. */
     private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
     private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
@@ -430,8 +430,8 @@ final class CatalogSync implements AutoCloseable {
      * Pushes the groups concurrently and blocks until all pushes have completed. A group that the
      * servers reject is retried by the next full sync.
      *
-     * @throws ApiException the transient failure that stopped the pushes, or else an internal
-     *     server error
+     * @throws ApiException if a push fails with a transient error, which skips the remaining
+     *     groups, or with an internal server error, which does not
      */
     static void pushAll(Collection<String> groups, Consumer<String> push) {
         var failure = new AtomicReference<@Nullable ApiException>();
@@ -584,8 +584,9 @@ final class CatalogSync implements AutoCloseable {
      * Sends one registration request.
      *
      * <p>A service token may lack write permission on the node, so changed node data is first sent
-     * separately with the agent's token. If that is denied, the service is still registered,
-     * because it only requires that the node exists and the leader registers every gossip member.
+     * separately with the agent's token. If that request is denied, the service is still
+     * registered. A service only requires its node to exist, and the leader registers a node for
+     * every gossip member.
      *
      * @param secret the ACL token, or empty for the agent's token
      */

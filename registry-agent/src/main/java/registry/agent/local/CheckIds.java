@@ -44,8 +44,8 @@ final class CheckIds {
     }
 
     /**
-     * Returns {@code ID@SERVICE} (or {@code ID@node}), the ID to use if the check's ID is taken by
-     * a check of another service.
+     * Returns {@code ID@SERVICE}, or {@code ID@node} for a node-level check. This ID is used if a
+     * check of another service already has the original ID.
      */
     static String qualifiedId(CheckDefinition check) {
         return check.id() + ownerSuffix(check);

@@ -199,7 +199,8 @@ record DefinitionLoader(
 
     /**
      * Validates a check before registration. A definition from a file is not checked against the
-     * {@link FieldLimits}: the servers reject it later, and the agent's other services still work.
+     * {@link FieldLimits}. If it exceeds them, the servers reject it later, which does not affect
+     * the agent's other services.
      *
      * @throws ApiException REFUSED for a script check that is not allowed from this source;
      *     BAD_REQUEST if a limit is exceeded
@@ -222,8 +223,8 @@ record DefinitionLoader(
     }
 
     /**
-     * Verifies that each standalone check refers to a service from a file or from the API, if it
-     * refers to one.
+     * Verifies that every service that a standalone check refers to is defined in a file or
+     * registered through the API.
      */
     private void requireServices(Definitions files) {
         Set<String> known = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);

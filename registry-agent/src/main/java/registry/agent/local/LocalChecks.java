@@ -22,8 +22,8 @@ import registry.rpc.ServerClient;
 import registry.rpc.acl.Permission;
 
 /**
- * Applies changes of definitions, runs this node's checks, and passes their results to the tables,
- * the database, the alias checks and the catalog. Thread-safe.
+ * Applies definition changes, runs this node's checks, and passes their results to the tables, the
+ * database, the alias checks and the catalog. Thread-safe.
  *
  * <p>No method waits for the disk, so results reach the servers even while the disk hangs. Database
  * writes are submitted under the lock of {@link LocalTables}, which keeps them in the same order as

@@ -41,7 +41,7 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * The origin of a definition. At startup and on reload, a definition from a file replaces an
-     * API registration with the same ID. It is deregistered when it is removed from the file.
+     * API registration with the same ID. Removing a definition from its file deregisters it.
      */
     public enum Source {
         FILE,
@@ -357,7 +357,8 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit. If
-     * a leader is known, blocks while a status change is pushed to the catalog.
+     * the result changed, blocks for up to 500 ms while it is written to the database. If a leader
+     * is known, also blocks while a status change is pushed to the catalog.
      *
      * @param status {@code passing}, {@code warning} or {@code critical}
      * @throws ApiException REFUSED if there is no TTL check with this ID

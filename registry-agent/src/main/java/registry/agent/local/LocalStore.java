@@ -29,8 +29,8 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 /**
- * The agent's rows in the node's database. The node ID and API registrations are synced before they
- * are acknowledged. Check results are not synced, so a crash can lose the most recent ones.
+ * The agent's rows in the node's database. The node ID and API registrations are fsynced before
+ * they are acknowledged. Check results are not fsynced, so a crash can lose the most recent ones.
  * Thread-safe.
  *
  * <p>The first letter of a key is the type of the row: {@code n} node ID, {@code s/ID} service,
@@ -191,7 +191,11 @@ public final class LocalStore implements WatchStore {
         return new Changes();
     }
 
-    /** Blocks until the result of {@link Changes#submit} and all earlier changes are durable. */
+    /**
+     * Blocks until the submitted changes and all earlier ones are durable.
+     *
+     * @param submitted the result of {@link Changes#submit}
+     */
     void sync(CompletionStage<Long> submitted) {
         store.syncTo(submitted.toCompletableFuture().join());
     }

@@ -204,8 +204,8 @@ final class LocalTables {
     }
 
     /**
-     * Returns the ACL token with which an alias check reads its target. Only a check from a
-     * configuration file can get an empty token, which selects the agent's token.
+     * Returns the ACL token with which an alias check reads its target. An empty string selects the
+     * agent's token, and is returned only for a check from a configuration file.
      */
     String aliasToken(LocalCheck alias) {
         String checkToken = alias.definition.token();
@@ -232,8 +232,8 @@ final class LocalTables {
     // Definition changes
 
     /**
-     * Returns the definition with an ID that no other service's check uses. Collisions occur
-     * because the catalog identifies a node's checks by ID alone and the ID defaults to the name.
+     * Returns the definition with an ID that no other service's check uses. IDs can collide because
+     * a check's ID defaults to its name, and the catalog identifies a node's checks by ID alone.
      * The check that is registered later gets the ID {@code ID@SERVICE}.
      */
     @GuardedBy("this")

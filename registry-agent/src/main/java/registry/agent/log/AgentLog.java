@@ -129,8 +129,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Sets the level of the agent's loggers. Libraries log only warnings or errors, unless the
-     * level is trace.
+     * Sets the level of the agent's loggers. Libraries are limited to warnings and errors unless
+     * the level is trace.
      */
     public static void setLevel(String level) {
         setLevel((LoggerContext) LoggerFactory.getILoggerFactory(), parse(level));

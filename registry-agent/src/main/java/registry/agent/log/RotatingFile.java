@@ -19,10 +19,10 @@ import registry.agent.config.AgentConfig.LogFile;
 import registry.common.os.DurableFiles;
 
 /**
- * A log file that is rotated by size and age, with the oldest rotated files deleted. On rotation,
- * {@code consul.log} is renamed to {@code consul-NANOSECONDS.log}, using the current time. Each
- * write must be one line. Source: Consul's documentation of {@code log_file}, {@code
- * log_rotate_bytes}, {@code log_rotate_duration} and {@code log_rotate_max_files}.
+ * A log file that is rotated by size and age. On rotation, {@code consul.log} is renamed to {@code
+ * consul-NANOSECONDS.log}, using the current time, and the oldest files beyond the configured limit
+ * are deleted. Each write must be one line. Source: Consul's documentation of {@code log_file},
+ * {@code log_rotate_bytes}, {@code log_rotate_duration} and {@code log_rotate_max_files}.
  */
 final class RotatingFile extends OutputStream {
     private static final Logger log = LoggerFactory.getLogger(RotatingFile.class);

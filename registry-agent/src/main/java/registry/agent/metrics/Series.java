@@ -54,8 +54,8 @@ public final class Series {
     }
 
     /**
-     * Counts only the forward steps of the wall clock. After a step backward, the reservoir would
-     * otherwise keep every value until the clock had caught up.
+     * A clock that counts only the forward steps of the wall clock. After a backward step, the
+     * reservoir would otherwise keep every value until the wall clock had caught up.
      */
     private static final class ForwardClock extends com.codahale.metrics.Clock {
         private final Clock wallClock;

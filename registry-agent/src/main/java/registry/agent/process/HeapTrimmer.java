@@ -4,18 +4,18 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * A background task that triggers a full garbage collection when the heap has grown. On its own,
- * the serial collector lets the old generation grow to the maximum heap size first, which takes
- * about a day on an idle agent and seconds on a busy server.
+ * A background task that triggers a full garbage collection when the heap has grown. Without it,
+ * the serial collector would not collect the old generation until the heap reached its maximum
+ * size. That takes about a day on an idle agent and seconds on a busy server.
  */
 public final class HeapTrimmer {
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
     private static final long MB = 1 << 20;
 
     /**
-     * The growth that is allowed under load, in addition to half of the heap size. A collection
-     * costs as much CPU as 30 writes just after startup, so this lets about the first 1,000 writes
-     * finish without one.
+     * The heap growth that is tolerated under load, in addition to half of the heap size after the
+     * last collection. Just after startup, a collection costs as much CPU as 30 writes. This
+     * allowance lets about the first 1,000 writes finish without a collection.
      */
     private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 
@@ -26,8 +26,8 @@ public final class HeapTrimmer {
     private static final long LARGE_HEAP_BYTES = 80 * MB;
 
     /**
-     * The number of consecutive checks without growth after which the agent is considered idle, and
-     * even small growth is collected.
+     * The number of consecutive checks without heap growth after which the agent is considered
+     * idle. On an idle agent, even slight growth triggers a collection.
      */
     private static final int IDLE_CHECKS = 10;
 

@@ -18,9 +18,9 @@ import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * The reporter of this agent's readiness, status line and watchdog pings to systemd. Its thread
- * runs only under systemd. A watchdog ping is sent only after the agent's HTTP API has responded,
- * so that systemd restarts an agent that hangs.
+ * A background task that reports this agent's readiness and status line to systemd and sends
+ * watchdog pings. Its thread runs only under systemd. Pings are skipped while the agent's HTTP API
+ * is unresponsive, so that systemd restarts a hung agent.
  */
 public final class SystemdStatus implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SystemdStatus.class);

@@ -123,15 +123,16 @@ public final class ClusterBinding implements AutoCloseable {
         return selection.clusterId();
     }
 
-    /** Returns the transport that connects only to this cluster. This object closes it. */
+    /** Returns the transport that connects only to this cluster. It is closed with this binding. */
     Transport transport() {
         return transport;
     }
 
     /**
-     * Returns the candidate RPC addresses of the cluster's servers: those advertised in gossip, and
-     * the known voters, which forged gossip cannot hide. An agent that is not in a gossip pool does
-     * not use the voters, because no member would detect its failure.
+     * Returns the candidate RPC addresses of the cluster's servers. These are the addresses
+     * advertised in gossip plus the known voters, so that forged gossip cannot hide a voter. The
+     * voters are omitted while this agent is the only gossip member, because no other member would
+     * detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses =
@@ -151,13 +152,19 @@ public final class ClusterBinding implements AutoCloseable {
         }
     }
 
-    /** Calls the listener now, and again whenever the cluster ID changes. It must not block. */
+    /**
+     * Calls the listener now, and again whenever the cluster ID changes. The listener must not
+     * block.
+     */
     public void onChange(Runnable listener) {
         listeners.add(listener);
         listener.run();
     }
 
-    /** Returns the reason if servers respond but none of them belongs to this agent's cluster. */
+    /**
+     * Returns a description of the problem if servers respond but none of them belongs to this
+     * agent's cluster.
+     */
     Optional<String> problem() {
         List<ServerIdentity> responding =
                 monitor.responses().stream().map(ServerIdentityPoller.Response::server).toList();

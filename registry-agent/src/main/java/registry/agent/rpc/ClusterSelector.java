@@ -23,15 +23,16 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
  * The rules that decide which cluster a client agent belongs to.
  *
  * <ol>
- *   <li>An agent without a cluster selects the one at its join addresses, or the only visible one.
- *   <li>An agent switches to a successor, a cluster that was recovered from its own with {@code
- *       peers.json}, once its own servers have not responded for {@link #SUCCESSOR_TIMEOUT}. It
- *       never switches back.
- *   <li>An agent adopts any other cluster only if its own servers have not responded for {@link
- *       #ADOPTION_TIMEOUT} and a server of that cluster is at one of its join addresses.
- *   <li>A cluster whose servers responded at the same time as the agent's own is never adopted. For
- *       a successor, this applies only if its claim is {@linkplain ServerIdentity#disproves
- *       disproved}.
+ *   <li>An agent without a cluster selects the cluster at its join addresses, or the only visible
+ *       cluster.
+ *   <li>A successor is a cluster that was recovered from the agent's cluster with {@code
+ *       peers.json}. The agent switches to a successor once its own servers have not responded for
+ *       {@link #SUCCESSOR_TIMEOUT}, and never switches back.
+ *   <li>The agent switches to any other cluster only if its own servers have not responded for
+ *       {@link #ADOPTION_TIMEOUT} and a server of that cluster is at one of its join addresses.
+ *   <li>The agent never switches to a cluster whose servers responded at the same time as its own.
+ *       A successor is exempt from this rule unless one of the agent's servers {@linkplain
+ *       ServerIdentity#disproves disproves} its claim to be the successor.
  * </ol>
  *
  * <p>This class does no I/O and does not read the clock. All timestamps are {@link System#nanoTime}
@@ -73,7 +74,8 @@ final class ClusterSelector {
     }
 
     /**
-     * Treats this cluster's servers as alive until now, for a period in which they were not polled.
+     * Resets the timeouts for this cluster's servers. Called after a period in which they were not
+     * polled.
      */
     void markLocalServersAlive(long now) {
         lastLocalResponseNanos = now;
@@ -148,7 +150,8 @@ final class ClusterSelector {
                     && joinTargets.contains(other.nodeId())
                     && !rejected.contains(other.clusterId())) {
                 log.warn(
-                        "adopting the cluster at a join address, because no server of the previous cluster responds: cluster_id={} previous_cluster_id={} server={}",
+                        "previous cluster is unreachable, switching to the cluster at the join "
+                                + "address: cluster_id={} previous_cluster_id={} server={}",
                         other.clusterId(),
                         clusterId,
                         other.name());
@@ -169,7 +172,10 @@ final class ClusterSelector {
         firstSeen.clear();
     }
 
-    /** Rejects a cluster if one of the agent's own servers has responded since it appeared. */
+    /**
+     * Rejects another cluster if one of the agent's own servers has responded since that cluster
+     * was first seen. A successor is rejected only if that server also disproves its claim.
+     */
     private void rejectIfConcurrent(ServerIdentity other, List<Response> localResponses, long now) {
         long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
         Optional<Predecessor> claim = other.claimOn(clusterId);
@@ -197,9 +203,9 @@ final class ClusterSelector {
     }
 
     /**
-     * Returns the cluster that most join addresses lead to, or the only visible cluster if no join
-     * address leads to one. A tie is decided by the number of servers. The cluster must have a
-     * server that responds.
+     * Returns the cluster found at the most join addresses, with ties broken by the number of
+     * servers. If no cluster is found at a join address, returns the only visible cluster. The
+     * result is empty if the choice is ambiguous or no server of the chosen cluster responds.
      */
     private static Optional<String> firstCluster(
             List<MembershipView.Peer> members,

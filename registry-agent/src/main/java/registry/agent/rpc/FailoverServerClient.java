@@ -63,8 +63,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         }
         Target target = selection.target();
         ApiResponse response = target.servers().call(query.waiting(0, Duration.ZERO));
-        // An empty response claims that no datacenter has an instance, so it is valid only if all
-        // of them responded.
+        // An empty response means that no datacenter has an instance, so return it only if all
+        // datacenters responded.
         if (selection.lost() != null && isEmpty(response)) {
             throw selection.lost();
         }
@@ -145,8 +145,9 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     }
 
     /**
-     * Returns an error if some datacenters may not have been discovered yet, and otherwise null. A
-     * query for the nonexistent datacenter "any" fails with {@code UNREACHABLE} only in that case.
+     * Returns an error if some datacenters may not have been discovered yet, and otherwise null. To
+     * find out, it queries the nonexistent datacenter "any", which fails with {@code UNREACHABLE}
+     * only while discovery is incomplete.
      */
     private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {

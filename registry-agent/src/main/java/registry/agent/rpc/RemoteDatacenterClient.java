@@ -17,8 +17,8 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
 
 /**
- * The RPC client that a server uses for the servers of a remote datacenter. It works like that of a
- * client agent, but takes the addresses from the configuration instead of gossip.
+ * The RPC client that a server uses to reach the servers of a remote datacenter. Unlike a client
+ * agent's {@link RpcClient}, it takes the addresses from the configuration instead of gossip.
  *
  * <p>While no server responds, requests wait and retry. After seven seconds the datacenter is
  * considered unreachable, and requests fail fast until a server responds again.
@@ -44,7 +44,7 @@ final class RemoteDatacenterClient extends RpcClient {
     private volatile boolean responsive;
 
     /**
-     * The last time at which a server was responsive, including the check that first found none.
+     * The time of the last check that found a responsive server, or of the check that followed it.
      */
     private volatile long lastResponsiveNanos = System.nanoTime();
 
@@ -97,9 +97,9 @@ final class RemoteDatacenterClient extends RpcClient {
             // others through WAN gossip.
             if (servers().size() < peers().size()) {
                 LOG.warn(
-                        "retry_join_wan does not list all servers of a datacenter, which is "
-                                + "unreachable if the listed ones fail: listed={} servers={} "
-                                + "datacenter={}",
+                        "retry_join_wan does not list all servers of a datacenter; add the "
+                                + "missing servers to keep it reachable when the listed ones fail: "
+                                + "listed={} servers={} datacenter={}",
                         servers().size(),
                         peers().size(),
                         datacenter);

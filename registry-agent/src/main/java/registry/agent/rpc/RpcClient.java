@@ -38,10 +38,12 @@ import registry.rpc.transport.Transport;
  * whose connection works is used even if gossip suspects it. Requests other than stale reads go to
  * the leader if possible, which saves a forwarding hop.
  *
- * <p>Status requests detect unresponsive servers and leader changes. While the client is active, it
- * probes all servers every 500 ms. While it is idle, it probes one server in round-robin order and
- * those with pending blocking queries, at an interval that grows with the cluster size. An
- * unresponsive server is avoided, and its pending requests are retried on other servers.
+ * <p>The client probes the servers with status requests to detect unresponsive servers and leader
+ * changes. Probes run every 500 ms while the client is active. While it is idle, the interval grows
+ * with the cluster size. Each round probes the next server in round-robin order, unresponsive
+ * servers, and servers with pending blocking queries. It probes all servers if no leader is known,
+ * or if the client is active and has pending calls. An unresponsive server is avoided, and its
+ * pending requests are retried on other servers.
  *
  * <p>This class is thread-safe.
  */
@@ -61,8 +63,8 @@ public class RpcClient extends RetryingServerClient {
     private static final long MAX_PROBE_BACKOFF_MILLIS = 8_000;
 
     /**
-     * How long one server may wait for a leader before another is tried. The server may be
-     * partitioned from the rest of the cluster.
+     * How long one server may wait for a leader before the request is sent to another server. The
+     * wait is limited because the first server may be partitioned from the rest of the cluster.
      */
     private static final int SERVER_LEADER_WAIT_MILLIS = 2_000;
 
@@ -380,7 +382,10 @@ public class RpcClient extends RetryingServerClient {
         return last == null ? null : last.remote;
     }
 
-    /** Moves the pending requests of a lagging server, including blocking queries, to another. */
+    /**
+     * Moves the pending requests of a lagging server, including blocking queries, to another server
+     * if one is up to date.
+     */
     private void abandonIfLagging(Candidate server) {
         boolean hasCurrentServer =
                 candidates.values().stream()

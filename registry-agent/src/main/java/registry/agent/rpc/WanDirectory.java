@@ -212,8 +212,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = clients.get(datacenter);
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
-            // Throw a non-retriable error, because only a new lookup can find a datacenter that is
-            // discovered later.
+            // Throw a non-retriable error. Retrying this call would not find a datacenter that is
+            // discovered later; the caller must look it up again.
             ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()
@@ -223,9 +223,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the error for an unknown datacenter if it may belong to a server that has not been
-     * discovered yet, and otherwise null. After the discovery timeout, undiscovered servers are
-     * assumed to belong to known datacenters, unless none is known.
+     * Returns the error to report for an unknown datacenter while discovery is incomplete, and
+     * otherwise null. After the discovery timeout, discovery counts as complete if at least one
+     * remote datacenter is known.
      */
     @Override
     public @Nullable ApiException discoveryError() {
@@ -241,7 +241,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                                 + rejectionReason().map(reason -> ": " + reason).orElse(""));
     }
 
-    /** Returns the reason if the handshake with a listed server was rejected by either side. */
+    /**
+     * Returns the reason if either side rejected the handshake with a {@code retry_join_wan}
+     * server.
+     */
     public Optional<String> rejectionReason() {
         return transport.rejectionReason(discoveryDialers.keySet());
     }

@@ -7,9 +7,9 @@ import java.util.function.BooleanSupplier;
 import registry.rpc.membership.MembershipView;
 
 /**
- * The rule that decides whether this server saves the scheduled snapshots. Among the live servers
- * that are configured to save them, the first by name is the owner, so the snapshots stay on one
- * server when the Raft leader changes. During a network partition, there may be more than one
+ * The rule that decides whether this server saves the scheduled snapshots. The owner is the first
+ * server by name among the live servers that are configured to save snapshots. The owner therefore
+ * does not change with the Raft leader. During a network partition, there may be more than one
  * owner.
  */
 public record SnapshotOwnerElection(MembershipView members, String self)

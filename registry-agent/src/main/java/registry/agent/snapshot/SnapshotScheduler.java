@@ -143,8 +143,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     /**
-     * Reports the metrics only on the current owner. On other servers, an old last success is
-     * normal.
+     * Reports the snapshot metrics if this process is the owner. Other servers report nothing,
+     * because their last success time would be misleadingly old.
      */
     @Override
     public void read(Sink sink) {

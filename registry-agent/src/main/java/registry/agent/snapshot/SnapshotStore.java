@@ -34,11 +34,14 @@ import registry.server.snapshot.SnapshotArchive;
  * renamed atomically to {@code consul-NANOSECONDS.snap}, which is Consul's naming scheme. Old
  * snapshots are deleted only after a new one is complete.
  *
- * @param directory the directory that holds each snapshot while the configured command runs;
- *     replaced by the configured path if there is one
+ * @param directory the directory to use if the configuration has no path. In that case, each
+ *     snapshot is deleted after the configured command has run.
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
-    /** The name of a snapshot file. The number is limited so that it always fits in a long. */
+    /**
+     * The pattern of snapshot file names. It limits the digits so that the ID always fits in a
+     * long.
+     */
     private static final Pattern NAME = Pattern.compile("consul-([0-8]?\\d{1,18})\\.snap");
 
     private static final String PARTIAL_SUFFIX = ".partial";

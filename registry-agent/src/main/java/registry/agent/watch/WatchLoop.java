@@ -16,7 +16,10 @@ public final class WatchLoop {
     private static final Duration BASE_RETRY_DELAY = Duration.ofSeconds(5);
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
-    /** The time allowed after a restart for this node to register its services and checks again. */
+    /**
+     * How long a watch waits after an agent restart for this node to register its services and
+     * checks again.
+     */
     private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 
     /**

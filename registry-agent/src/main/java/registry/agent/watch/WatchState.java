@@ -24,7 +24,8 @@ final class WatchState {
     private static final int MAX_EVENTS = 512;
 
     /**
-     * The watch types whose results do not depend on whether this node has finished registering.
+     * The KV watch types, whose results do not depend on whether this node has finished
+     * registering.
      */
     private static final Set<String> KV_TYPES = Set.of("key", "keyprefix");
 
@@ -89,8 +90,9 @@ final class WatchState {
     }
 
     /**
-     * Returns true at most once, if the first result after a restart differs from the stored state.
-     * The difference may only mean that this node has not registered again yet.
+     * Returns whether the first result after a restart differed from the stored state, and clears
+     * that flag. Such a difference may be temporary, because this node may not have registered its
+     * services again yet. Always returns false for KV and event watches.
      */
     boolean takeRestored() {
         boolean wasRestored = restored;

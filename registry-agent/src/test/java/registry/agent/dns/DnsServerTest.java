@@ -154,7 +154,7 @@ class DnsServerTest {
         opened.add(everywhere);
         assertThatThrownBy(everywhere::start)
                 .hasMessage(
-                        "ports.dns: listen udp 0.0.0.0:%d: Address already in use: stop the process that uses the port, or choose another port"
+                        "ports.dns: listen udp 0.0.0.0:%d: Address already in use; stop the process that uses the port, or choose another port"
                                 .formatted(port));
     }
 

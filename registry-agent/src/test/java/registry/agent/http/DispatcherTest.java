@@ -109,7 +109,7 @@ class DispatcherTest {
                 .containsExactly(1);
     }
 
-    /** The web UI needs this to show any key that another client has written. */
+    /** The web UI needs exact paths to show any key that another client has written. */
     @Test
     void skipsPathCleaningWithExactHeader() throws IOException {
         for (String key : List.of("a/..//b", "line\nbreak", "\u202ex")) {

@@ -29,7 +29,8 @@ class OpenApiTest {
             Matcher pathMatcher = PATH.matcher(line);
             Matcher methodMatcher = METHOD.matcher(line);
             if (pathMatcher.matches()) {
-                // A trailing parameter corresponds to a prefix route, and any other to a wildcard.
+                // A trailing path parameter corresponds to a prefix route. Any other path
+                // parameter corresponds to a wildcard.
                 path = pathMatcher.group(1).replaceAll("\\{\\w+}$", "").replaceAll("\\{\\w+}", "*");
             } else if (methodMatcher.matches()) {
                 documented.add(methodMatcher.group(1).toUpperCase(Locale.ROOT) + " " + path);

@@ -133,7 +133,8 @@ class CatalogSyncTest {
         assertThat(state.checks().get("t").serviceTags()).containsExactly("other");
         assertThat(state.service("web").orElseThrow().contentHash()).isNotEqualTo(hash);
 
-        // The overridden tags also survive a restart with the original tags in the file.
+        // The overridden tags also survive a restart, although the file still has the original
+        // tags.
         local.close();
         LocalState restarted = open(files);
         await().atMost(20, SECONDS)

@@ -51,7 +51,7 @@ import registry.server.rpc.LeaderForwarder;
 
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
-    /** The wire type of a query. {@link #STATUS} is that of a status request. */
+    /** The wire type of a query request. */
     private static final byte QUERY = 2;
 
     private static final byte STATUS = 4;

@@ -47,8 +47,8 @@ public final class CommandSpecs {
     /**
      * Reads the commands of a program.
      *
-     * @param commonFlagSet the {@code +SET} that help texts list separately from a command's own
-     *     flags, with the description of its paragraph as the title
+     * @param commonFlagSet the {@code +SET} of common flags. Help texts list these flags in a
+     *     separate section, whose title is the description of the set.
      */
     public CommandSpecs(Class<?> program, String commonFlagSet) {
         this.commonFlagSet = commonFlagSet;
@@ -96,7 +96,10 @@ public final class CommandSpecs {
                 .toList();
     }
 
-    /** Returns the leading arguments that form the name of a command or group, if there are any. */
+    /**
+     * Returns the leading arguments that form the name of a command or group, or an empty list if
+     * there are none.
+     */
     public List<String> commandPath(List<String> args) {
         int length = 0;
         while (length < args.size()
@@ -145,8 +148,8 @@ public final class CommandSpecs {
     }
 
     /**
-     * Returns the examples of a command, without the program name. For a group, returns the first
-     * example of its first few commands.
+     * Returns the examples of a command, without the program name. For a group, returns one example
+     * from each of its first five subcommands.
      */
     public List<String> examples(String name) {
         if (isGroup(name)) {
@@ -208,7 +211,10 @@ public final class CommandSpecs {
                 .stripTrailing();
     }
 
-    /** Returns the synopsis, an example and a pointer to the help, to follow an argument error. */
+    /**
+     * Returns the text that follows an argument error: the synopsis, an example and a hint to run
+     * {@code -h}.
+     */
     public String shortUsage(String program, String name) {
         return "%s\nExample: %s %s\n%s"
                 .formatted(
@@ -254,7 +260,7 @@ public final class CommandSpecs {
         return "Usage: " + program + " " + synopsis(name);
     }
 
-    /** Returns a sentence that points to the help of a command line, such as "registry kv". */
+    /** Returns a hint to run the given command, such as "registry kv", with {@code -h}. */
     public static String helpHint(String command) {
         return "Run \"%s -h\" for help.".formatted(command);
     }

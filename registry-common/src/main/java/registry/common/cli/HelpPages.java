@@ -6,8 +6,8 @@ import registry.common.os.TextFiles;
 /**
  * Generates the manual page of a program.
  *
- * @param program the class next to the template {@code manual.1}, in which {@code @OPTIONS@} is
- *     replaced with the common flags and {@code @COMMANDS@} with the commands
+ * @param program a class in the same package as the template {@code manual.1}. In the template,
+ *     {@code @OPTIONS@} is replaced with the common flags and {@code @COMMANDS@} with the commands.
  * @param name the name of the program in examples
  */
 public record HelpPages(Class<?> program, String name, CommandSpecs commands) {

@@ -12,10 +12,12 @@ public final class BrowserDetector {
     private BrowserDetector() {}
 
     /**
-     * Returns whether the headers come from a browser. A page can change {@code User-Agent} and
-     * {@code Accept-Language}, but cannot omit the latter. Other clients that send {@code
-     * Accept-Language}, such as Node's {@code fetch}, also send {@code Sec-Fetch-Mode}. A page
-     * cannot set that header, and browsers omit it for insecure origins.
+     * Returns whether the headers come from a browser.
+     *
+     * <p>A web page can change {@code User-Agent}, so that header is not sufficient. Browsers
+     * always send {@code Accept-Language}, but so do some other clients, such as Node's {@code
+     * fetch}. Those clients also send {@code Sec-Fetch-Mode}, which browsers omit for insecure
+     * origins and which a page cannot set.
      *
      * @param headers returns the value of a header, or null if the header is missing
      */
@@ -30,7 +32,10 @@ public final class BrowserDetector {
                         && !isPowerShell(userAgent);
     }
 
-    /** PowerShell's user agent starts like a browser's, but it sends none of the other headers. */
+    /**
+     * Returns whether the client is PowerShell, whose user agent starts with {@code Mozilla/}
+     * although it is not a browser.
+     */
     private static boolean isPowerShell(String userAgent) {
         return userAgent.contains("PowerShell/");
     }

@@ -186,8 +186,8 @@ public final class RegistryClient implements AutoCloseable {
                 } catch (SocketTimeoutException e) {
                     throw e;
                 } catch (IOException e) {
-                    // The agent may have closed the idle connection, or may have applied the
-                    // request.
+                    // The agent may have closed the idle connection, but it may also have applied
+                    // the request. Writes are therefore not retried.
                     if (request.writes()) {
                         throw e;
                     }
@@ -258,7 +258,7 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private @Nullable Socket takeIdleConnection(long maxIdleNanos) throws IOException {
-        // Close the expired connections from an earlier burst of requests, one per call.
+        // Close at most one expired connection per call, to clean up after a burst of requests.
         IdleConnection first = idle.peekFirst();
         if (first != null
                 && System.nanoTime() - first.since >= IDLE_TIMEOUT_NANOS

@@ -14,7 +14,7 @@ public final class ClientKey {
 
     private ClientKey() {}
 
-    /** Returns the address that represents the client to which {@code client} belongs. */
+    /** Returns the /64 network of an IPv6 address. An IPv4 address is returned unchanged. */
     public static InetAddress of(InetAddress client) {
         if (!(client instanceof Inet6Address)) {
             return client;
@@ -29,7 +29,8 @@ public final class ClientKey {
     }
 
     /**
-     * Returns the key that identifies a client: the network of an address, or else the argument.
+     * Returns the map key for a client. An address is normalized with {@link #of}, and any other
+     * object is returned unchanged.
      */
     static Object key(Object client) {
         return client instanceof InetAddress address ? of(address) : client;

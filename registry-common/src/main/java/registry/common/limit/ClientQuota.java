@@ -44,11 +44,17 @@ public final class ClientQuota {
     /** The number of large HTTP responses that are being written. */
     public static final ClientQuota HTTP_RESPONSES = quarterPerClient(16);
 
-    /** Expensive reads in progress. One client may use half of the CPUs. */
+    /**
+     * The number of expensive reads in progress for each client, which is limited to half the
+     * number of CPUs.
+     */
     public static final ClientQuota LONG_READS_PER_CLIENT =
             new ClientQuota(Integer.MAX_VALUE, HALF_OF_CPUS);
 
-    /** Expensive reads in progress, in total and for all clients of one agent. */
+    /**
+     * The number of expensive reads in progress. Here a client is an agent, including all
+     * applications that use it.
+     */
     public static final ClientQuota LONG_READS =
             new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
@@ -79,7 +85,7 @@ public final class ClientQuota {
 
     /**
      * The number of large responses on port 8300 that are being written. Each agent's share equals
-     * {@link #HTTP_RESPONSES}.
+     * the total limit of {@link #HTTP_RESPONSES}.
      */
     public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 

@@ -38,8 +38,8 @@ public final class ConnectionLimiter<T> {
     }
 
     /**
-     * Counts a connection until it is {@linkplain #release released}. Returns false if the client
-     * is already at its limit.
+     * Registers a connection, which counts against the limits until it is {@linkplain #release
+     * released} or evicted. Returns false if the client is already at its limit.
      */
     public boolean tryAcquire(InetAddress client, T connection) {
         T evicted = null;

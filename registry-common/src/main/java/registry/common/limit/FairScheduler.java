@@ -52,14 +52,20 @@ public final class FairScheduler {
     @GuardedBy("this")
     private final Map<Object, Client> clients = new HashMap<>();
 
-    /** A platform thread, because a virtual thread could be starved. Started on first use. */
+    /**
+     * The thread that runs the periodic checks, started on first use. It is a platform thread
+     * because a virtual thread could be starved.
+     */
     @GuardedBy("this")
     private @Nullable Thread checker;
 
     /**
+     * Creates a scheduler.
+     *
      * @param carriers the parallelism of the virtual thread scheduler
-     * @param maxPauseNanos the time after which the next batch starts regardless. A thread that is
-     *     stuck in file I/O looks runnable and must not block its client permanently.
+     * @param maxPauseNanos the time after which the next batch starts even if the previous one is
+     *     still running. A thread that is stuck in file I/O looks runnable and must not block its
+     *     client permanently.
      */
     FairScheduler(int carriers, long maxPauseNanos) {
         this.carriers = carriers;

@@ -15,8 +15,8 @@ public final class LogRateLimiter {
     private final long intervalNanos;
 
     /**
-     * The time at which each message was last logged, by hash code. A client may control the length
-     * of a message.
+     * The time at which each message was last logged. The key is the hash code of the message,
+     * because a client could make the message itself very long.
      */
     @GuardedBy("this")
     private final Map<Integer, Long> lastLogged = new HashMap<>();

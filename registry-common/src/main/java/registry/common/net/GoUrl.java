@@ -39,8 +39,8 @@ public record GoUrl(
             Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
 
     /**
-     * Matches a password, even an invalid one that contains a slash. A port followed by a path with
-     * an {@code @} does not match.
+     * Matches the password in a URL, even if it contains an unescaped slash. It does not match
+     * {@code host:port/path@x}.
      */
     private static final Pattern PASSWORD =
             Pattern.compile("(?s)^((?:[^/:]*://)?+[^/?#:]*:)(?:[^/?#]*|(?![0-9]+[/?#]).*)@");

@@ -9,7 +9,7 @@ import registry.common.os.TextFiles;
 
 /** A host and port that were written as {@code host:port} or {@code [v6]:port}. */
 public record HostPort(String host, int port) {
-    /** Entries of {@code /etc/services} that also work on hosts without that file. */
+    /** Fallback entries for hosts that have no {@code /etc/services}. */
     private static final List<String> BUILT_IN_SERVICES =
             List.of(
                     "http 80/tcp",

@@ -106,8 +106,8 @@ public final class AsyncLogStream extends OutputStream {
             dropped.incrementAndGet();
             return;
         }
-        // Wait until the queue is empty, so that the report of the dropped writes is not dropped
-        // itself.
+        // Report dropped writes only when the queue is empty, so that the report itself is not
+        // dropped.
         if (dropped.get() > 0 && writer.getQueue().isEmpty()) {
             onDropped.accept(dropped.getAndSet(0));
         }

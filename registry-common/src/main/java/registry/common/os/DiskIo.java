@@ -39,8 +39,9 @@ public final class DiskIo {
     private DiskIo() {}
 
     /**
-     * Runs the operation on a platform thread and returns its result or rethrows its exception. A
-     * platform thread runs the operation itself. A virtual thread waits uninterruptibly.
+     * Runs the operation on a platform thread and returns its result or rethrows its exception. If
+     * the caller is a platform thread, the operation runs directly. If the caller is a virtual
+     * thread, it waits uninterruptibly for the result.
      */
     @SuppressWarnings("unchecked") // The operation can only throw E or an unchecked exception.
     public static <T extends @Nullable Object, E extends Exception> T call(

@@ -84,7 +84,7 @@ public final class HeapMonitor {
 
     /**
      * Returns the live data after the last collection as a percentage of {@link #max()}, or 0 if
-     * less than a quarter of the heap is in use.
+     * the heap usage is below a quarter of that maximum.
      */
     public int percent() {
         if (used.getAsLong() < max / 4) {
@@ -95,8 +95,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns whether the live data exceeds {@code limit}. Runs a full collection if the result is
-     * otherwise uncertain.
+     * Returns whether the live data exceeds {@code limit}. May run a full collection if the last
+     * measurement is outdated.
      */
     public boolean checkExceeds(long limit) {
         return used.getAsLong() > limit && measure(limit);
@@ -120,8 +120,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns the {@code REGISTRY_HEAP} setting for the given size, rounded up to a multiple of 64
-     * MB.
+     * Returns the {@code REGISTRY_HEAP} setting for the next multiple of 64 MB above the given
+     * size.
      */
     public static String setting(long bytes) {
         return "REGISTRY_HEAP=" + ((bytes >> 26) + 1) * 64 + "m";

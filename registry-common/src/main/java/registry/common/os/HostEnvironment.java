@@ -50,7 +50,7 @@ public final class HostEnvironment {
      */
     public static ProcessBuilder restore(ProcessBuilder process) {
         Map<String, String> environment = process.environment();
-        environment.remove("PWD"); // The launcher's shell sets this variable.
+        environment.remove("PWD"); // The launcher's shell sets PWD.
         Map.copyOf(environment)
                 .forEach((name, value) -> {
                     if (name.startsWith(SAVED_VARIABLE_PREFIX)) {

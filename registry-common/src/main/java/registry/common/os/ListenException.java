@@ -2,7 +2,10 @@ package registry.common.os;
 
 import java.io.IOException;
 
-/** A failure to bind a listener. The message names the setting, the address and a remedy. */
+/**
+ * A failure to bind a listener. The message names the setting and the address, and adds a hint for
+ * common causes.
+ */
 public final class ListenException extends IOException {
     private static final long serialVersionUID = 1;
 
@@ -28,11 +31,11 @@ public final class ListenException extends IOException {
     private static String withRemedy(String reason) {
         return switch (reason) {
             case "Address already in use" ->
-                    reason + ": stop the process that uses the port, or choose another port";
+                    reason + "; stop the process that uses the port, or choose another port";
             case "Cannot assign requested address" ->
-                    reason + ": no network interface of this host has that address";
+                    reason + "; use the address of one of this host's network interfaces";
             case "Permission denied" ->
-                    reason + ": ports below 1024 need root or CAP_NET_BIND_SERVICE";
+                    reason + "; ports below 1024 require root or CAP_NET_BIND_SERVICE";
             default -> reason;
         };
     }

@@ -19,12 +19,15 @@ import org.jspecify.annotations.Nullable;
 public final class SignalHandler {
     /**
      * The signals that the JVM leaves ignored if they were ignored at startup, as under {@code
-     * nohup} or in a script's background job. The JVM records the handler but does not register it
-     * with the kernel.
+     * nohup} or in a script's background job. For these signals, the JVM records a new handler but
+     * does not register it with the kernel.
      */
     private static final Set<String> LEFT_IGNORED = Set.of("HUP", "INT", "TERM");
 
-    /** A signal that is ignored by default, and can therefore be used temporarily. */
+    /**
+     * A signal that is ignored by default. A handler is installed for it temporarily, so that its
+     * disposition can be copied to a signal in {@link #LEFT_IGNORED}.
+     */
     private static final String SPARE = "URG";
 
     /** An upper bound on the size of {@code struct sigaction}. */

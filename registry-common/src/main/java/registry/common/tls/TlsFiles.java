@@ -47,9 +47,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     private static final char[] NO_PASSWORD = {};
 
     public enum Trust {
-        /** Trusts the CAs in {@code ca}, and no peer if there is no such file. */
+        /** Trusts the CAs in {@code ca}. If no CA file is configured, no peer is trusted. */
         CA,
-        /** Trusts the CAs in {@code ca}, or the Java runtime's CAs if there is no such file. */
+        /** Trusts the CAs in {@code ca}, or the Java runtime's CAs if no CA file is configured. */
         CA_OR_RUNTIME,
         /** Trusts every peer without verification. */
         ANY
@@ -59,8 +59,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      * The content of the files.
      *
      * @param certificate the local certificate, without its chain
-     * @param authority the CA that signed the local chain, or any CA if there is no local
-     *     certificate. Of several candidates, this is the one that expires last.
+     * @param authority the trusted CA that signed the local chain, or any trusted CA if there is no
+     *     local certificate. If several CAs qualify, the one that expires last is chosen.
      */
     public record Loaded(
             SSLContext context,

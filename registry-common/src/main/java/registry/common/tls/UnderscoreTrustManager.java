@@ -10,9 +10,9 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * Verifies servers whose host name contains an underscore. The JDK rejects such a name for every
- * certificate, while Go accepts it. The JDK still validates the chain, and verifies all other
- * names.
+ * Verifies servers whose host name contains an underscore. The JDK rejects such names regardless of
+ * the certificate, whereas Go accepts them. Chain validation, and the verification of all other
+ * host names, are delegated to the JDK.
  */
 final class UnderscoreTrustManager extends X509ExtendedTrustManager {
     /** The type of a dNSName among the subject alternative names (RFC 5280, section 4.2.1.6). */
@@ -44,7 +44,10 @@ final class UnderscoreTrustManager extends X509ExtendedTrustManager {
         }
     }
 
-    /** A wildcard stands for exactly the leftmost label (RFC 6125, section 6.4.3). */
+    /**
+     * Returns whether a certificate name matches the host name. A wildcard matches only the
+     * leftmost label (RFC 6125, section 6.4.3).
+     */
     private static boolean matches(String pattern, String name) {
         int firstDot = name.indexOf('.');
         return pattern.equalsIgnoreCase(name)

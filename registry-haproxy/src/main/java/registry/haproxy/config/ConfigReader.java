@@ -116,7 +116,7 @@ public final class ConfigReader {
         root.set("frontends", toList(root.get("frontends")));
         root.set("services", toList(root.get("services")));
         if (root.get("services").isEmpty() && root.get("publish").isEmpty()) {
-            document.addError("services", "expected at least one service, or publish");
+            document.addError("services", "expected at least one service or publish rule");
         }
         ArrayNode all = MAPPER.createArrayNode().addAll((ArrayNode) root.get("services"));
         for (JsonNode entry : all.addAll((ArrayNode) root.get("publish"))) {

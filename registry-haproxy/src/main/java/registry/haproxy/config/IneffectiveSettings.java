@@ -116,7 +116,7 @@ final class IneffectiveSettings {
         if (frontend.lines("bind").isEmpty()) {
             reject(
                     frontend,
-                    "without bind, the template defines this frontend",
+                    "this frontend has no bind, so the template defines it",
                     "tls",
                     "default",
                     "frontend");
@@ -184,7 +184,7 @@ final class IneffectiveSettings {
             reject(service, "\"servers: dynamic\" does not use slots", "slots");
         }
         if (service.has("port")) {
-            reject(service, "port sets the port of all instances", "port_from_meta");
+            reject(service, "\"port\" overrides the port of all instances", "port_from_meta");
         }
         if (!service.values().path("hostnames").asBoolean()) {
             reject(
@@ -216,7 +216,8 @@ final class IneffectiveSettings {
                 };
         if (!keepsPercentages) {
             String reason =
-                    "\"balance %s\" cannot keep percentages; use roundrobin, random, or a hash with \"hash-type consistent\"";
+                    "\"balance %s\" does not honor the split percentages; use roundrobin, "
+                            + "random, or a hash with \"hash-type consistent\"";
             reject(service, reason.formatted(balance), "split");
         }
     }

@@ -152,7 +152,7 @@ public final class ConfigFile {
                 // HAProxy may be in another container. Its master will report errors when it
                 // reloads.
                 LOG.warn(
-                        "skipping configuration validation, check haproxy.binary: error=\"{}\"",
+                        "failed to run haproxy.binary, skipping configuration validation: error=\"{}\"",
                         e.getMessage());
                 return null;
             }

@@ -308,9 +308,9 @@ public final class Reloader {
             pending = null;
             reject(
                     reload.version(),
-                    ("HAProxy was reloaded but did not load %s; start HAProxy with -f and "
-                                    + "this file and, if it runs in a container, mount the directory instead "
-                                    + "of the file")
+                    ("HAProxy was reloaded but did not load %s; check that HAProxy is "
+                                    + "started with -f for this file. In a container, mount the file's "
+                                    + "directory instead of the file itself")
                             .formatted(file.path()),
                     MIN_RETRY_DELAY);
         } else {

@@ -182,8 +182,8 @@ class DesiredStateTest {
     }
 
     /**
-     * A mass deregistration spans several responses, but must keep more than the very last
-     * instance.
+     * A mass deregistration spans several responses. All of its instances must be kept, not only
+     * the last one.
      */
     @Test
     void keepsAllInstancesThatDisappearTogether() {

@@ -205,8 +205,8 @@ class HealthResponseTest {
     }
 
     /**
-     * No registration may add lines to the file, or contribute anything other than an address and
-     * numbers.
+     * A registration must not add lines to the generated file. Only its address and numeric values
+     * may appear there.
      */
     @Test
     void randomRegistrationsCannotInjectConfiguration() throws IOException {

@@ -118,7 +118,7 @@ class ConfigReaderTest {
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', split: [{percent: 5}]}]} | publish[0].split[0]: expected tags
                     listen: 127.0.0.1                              | listen: expected an address and port like "127.0.0.1:9199", found "127.0.0.1"
                     {haproxy: {template: nowhere}, services: {web: {bind: ':80'}}} | haproxy.template: failed to read template
-                    services: {}                                   | services: expected at least one service, or publish
+                    services: {}                                   | services: expected at least one service or publish rule
                     agents: []                                     | agents: expected an address like "http://127.0.0.1:8500", found nothing
                     agents: ftp://x                                | agents: expected an address like "http://127.0.0.1:8500", found "ftp://x"
                     servces: {}                                    | servces: unknown key

@@ -128,7 +128,10 @@ class ConfigRendererTest {
                 .isNotEqualTo(version);
     }
 
-    /** Two HAProxy instances must hash alike even though their server IDs differ. */
+    /**
+     * Two HAProxy instances must map a hash to the same address even though their server IDs
+     * differ.
+     */
     @Test
     void consistentHashUsesAddressFromHaproxy3() {
         ControllerConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");

@@ -29,7 +29,7 @@ class ScheduleTest {
         assertThat(schedule.nanosUntilNextPass()).isZero();
     }
 
-    /** HAProxy responds to nothing else while it lists its servers. */
+    /** HAProxy cannot respond to other requests while it lists its servers. */
     @Test
     void pollsLessOftenWhenPollsAreSlow() {
         schedule.scheduleProbe(Duration.ofHours(1));

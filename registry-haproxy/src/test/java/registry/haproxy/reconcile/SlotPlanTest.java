@@ -184,7 +184,10 @@ class SlotPlanTest {
                 .containsExactly("set server web/srv1 state maint");
     }
 
-    /** With removals first, 1 of 900 requests found no server in between. */
+    /**
+     * If the old server is disabled first, a request may find no server. This was measured for 1 of
+     * 900 requests.
+     */
     @Test
     void disablesLastServerAfterEnablingReplacement() {
         SlotPlan plan = plan(List.of(instance(2)), List.of(ready(1, 1), unused(2)));

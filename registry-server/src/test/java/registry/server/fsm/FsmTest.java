@@ -209,8 +209,7 @@ class FsmTest {
         byte[] command =
                 withReplacement(CommandCodec.encode(set("a"), 0, 0), "\"Flags\"", "\"Later\"");
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
-        assertThat(halted)
-                .containsExactly("command 7 cannot be read: it has the unknown field \"Later\"");
+        assertThat(halted).containsExactly("command 7 cannot be read: unknown field \"Later\"");
         assertThat(store.current().index()).isZero();
     }
 
@@ -219,8 +218,7 @@ class FsmTest {
         byte[] command = withReplacement(CommandCodec.encode(set("a"), 0, 0), "SET", "ADD");
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
         assertThat(halted)
-                .containsExactly(
-                        "command 7 cannot be read: it has the unknown enum constant \"ADD\"");
+                .containsExactly("command 7 cannot be read: unknown enum constant \"ADD\"");
     }
 
     private static byte[] withReplacement(byte[] command, String text, String replacement) {

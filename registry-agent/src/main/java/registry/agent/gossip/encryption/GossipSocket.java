@@ -90,7 +90,8 @@ final class GossipSocket extends Socket {
         if (isClosed()) {
             sockets.encrypted.remove(this);
         }
-        // The check follows the registration, so that a concurrent removal cannot be missed.
+        // Check the key after registering the socket, so that a concurrent key removal cannot be
+        // missed.
         if (!sockets.keyring().contains(key)) {
             throw new HandshakeRejectedException("the gossip key was removed during the handshake");
         }
@@ -103,8 +104,8 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * Performs the handshake of an incoming connection. Also reads ahead the JGroups connection
-     * header, so that the transport's acceptor does not have to wait for it. Blocks.
+     * Performs the handshake of an incoming connection, and buffers the JGroups connection header
+     * so that the transport's acceptor does not have to wait for it. Blocks.
      *
      * @return whether the connection should be passed to the transport; false if it was rejected or
      *     was only a probe

@@ -54,13 +54,14 @@ public final class IdentityProbe {
     }
 
     /**
-     * A probe as it is sent.
+     * A probe request.
      *
-     * @param indirect whether the receiver is asked to probe the expected node, instead of being it
+     * @param indirect true if the receiver must probe the expected node, false if the receiver must
+     *     compare it with its own identity
      */
     public record Request(Identity expected, boolean indirect) {}
 
-    /** The local node's side of a probe. */
+    /** A handler for incoming probes. */
     public interface Responder {
         ProbeResult respondTo(Request request);
     }

@@ -6,7 +6,7 @@ import registry.agent.http.route.RouteTable;
 import registry.rpc.ServerClient;
 import registry.server.ServerRoutes;
 
-/** The registration of all routes that serve cluster state from the servers. */
+/** Registers all routes that serve cluster state from the servers. */
 public final class ClusterRoutes {
     private ClusterRoutes() {}
 

@@ -33,7 +33,10 @@ import registry.rpc.ServerRequest;
  * routes.
  */
 final class ForwardingHandler {
-    /** The wait time that makes a repeated blocking query return almost immediately. */
+    /**
+     * The wait time for repeating an interrupted blocking query, so that it returns almost
+     * immediately.
+     */
     private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
     /** The timeout for the final read on behalf of a client that has probably disconnected. */
@@ -135,8 +138,9 @@ final class ForwardingHandler {
             }
 
             /**
-             * Serves a non-blocking read directly from the local server's state, if possible. It
-             * does not wait to detect a concurrent leader change.
+             * Serves a non-blocking read directly from the local server's state, if possible.
+             * Unlike the blocking path, this method does not wait to detect a concurrent leader
+             * change.
              */
             @Override
             public @Nullable ApiResponse tryHandle(ApiRequest request) {

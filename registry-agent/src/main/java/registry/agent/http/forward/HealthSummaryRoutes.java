@@ -27,8 +27,8 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
     }
 
     /**
-     * Returns the leader's summary. If no leader responds in time, falls back to a stale read, in
-     * which any server reports its own view and why there is no leader.
+     * Returns the leader's summary. If no leader responds in time, falls back to a stale read. The
+     * server that handles it reports its own view, including why there is no leader.
      */
     private ApiResponse summary(ApiRequest request) throws InterruptedException {
         var query =

@@ -30,8 +30,8 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     @Override
     public void handshakeSucceeded(Event event) {
         EndPoint endPoint = event.getEndPoint();
-        // A different timeout was set by the connection limiter for an excess connection and must
-        // be kept.
+        // Clear only the handshake timeout. The connection limiter sets its own timeout on an
+        // excess connection, and that one must be kept.
         if (endPoint.getIdleTimeout() == timeoutMillis) {
             endPoint.setIdleTimeout(0);
         }

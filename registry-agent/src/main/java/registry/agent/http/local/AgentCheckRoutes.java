@@ -76,8 +76,8 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     }
 
     static CheckDefinition definition(RequestBodyDecoder body) {
-        // Accept a check as /v1/agent/checks returns it. Clients older than Consul 1.7 also send
-        // Output.
+        // Ignore these fields, so that a check returned by /v1/agent/checks can be registered
+        // again. Clients older than Consul 1.7 also send Output.
         body.ignore("Since", "Output");
         return body.record(CheckDefinition.class);
     }

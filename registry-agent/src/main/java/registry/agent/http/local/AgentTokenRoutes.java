@@ -23,8 +23,8 @@ import registry.rpc.acl.Resource;
 import registry.server.acl.AclEndpoint;
 
 /**
- * The endpoints that set this agent's ACL tokens, as in Consul 1.9.8, and that list recent ACL
- * denials.
+ * The endpoints that set this agent's ACL tokens, compatible with Consul 1.9.8, and the endpoint
+ * that lists recent ACL denials.
  */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     void addTo(RouteTable.Builder table) {

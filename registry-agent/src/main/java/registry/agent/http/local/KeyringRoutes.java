@@ -92,7 +92,8 @@ record KeyringRoutes(Membership membership, String datacenter) {
     /**
      * Runs a keyring operation on the members.
      *
-     * @throws ApiException naming the nodes that failed. The other nodes have applied the change.
+     * @throws ApiException if the operation fails on any node. The message lists those nodes; the
+     *     other nodes have applied the change.
      */
     private KeyringReport run(KeyringOp op, String key, boolean localOnly) {
         KeyringReport report = membership.keyring(op, key, localOnly);

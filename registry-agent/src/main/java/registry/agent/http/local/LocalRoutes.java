@@ -7,7 +7,7 @@ import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
 import registry.rpc.ServerClient;
 
-/** The registration of all routes that this agent serves locally. */
+/** Registers all routes that this agent serves locally. */
 public final class LocalRoutes {
     private LocalRoutes() {}
 

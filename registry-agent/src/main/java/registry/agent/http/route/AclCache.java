@@ -67,8 +67,8 @@ public final class AclCache {
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /**
-     * The interval at which a client agent polls whether ACLs have been enabled, which requires a
-     * server restart.
+     * The interval at which a client agent checks whether ACLs have been enabled. It can be long,
+     * because enabling ACLs requires a server restart.
      */
     private static final Duration ACL_STATUS_POLL_INTERVAL = Duration.ofSeconds(30);
 
@@ -246,7 +246,8 @@ public final class AclCache {
 
     /**
      * Returns whether a token has a permission, without blocking. If the token is not cached,
-     * returns false, loads it in the background and then runs {@code onResolved} if it exists.
+     * returns false and loads the token in the background. {@code onResolved} runs once the token
+     * has been loaded successfully.
      */
     public boolean allows(String secret, Permission permission, Runnable onResolved) {
         if (!enabled) {

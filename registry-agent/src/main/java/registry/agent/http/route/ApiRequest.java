@@ -80,7 +80,10 @@ public record ApiRequest(
         return aclCache == null ? Authorizer.ALLOW_ALL : aclCache.authorizer(token);
     }
 
-    /** Returns the secret sent with the request, without the default token, or an empty string. */
+    /**
+     * Returns the token secret sent with the request, or an empty string. Does not fall back to the
+     * agent's default token.
+     */
     public String sentToken() {
         return RequestTokenParser.parse(query, headers);
     }

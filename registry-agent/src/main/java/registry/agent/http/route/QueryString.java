@@ -97,7 +97,7 @@ public final class QueryString {
         return names;
     }
 
-    /** Returns the values of those of the given parameters that are present. */
+    /** Returns the values of the given parameters by name, omitting absent parameters. */
     public Map<String, List<String>> only(String... names) {
         Map<String, List<String>> found = Map.of();
         for (String name : names) {

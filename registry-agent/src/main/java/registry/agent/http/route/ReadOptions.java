@@ -35,8 +35,8 @@ public record ReadOptions(
     /**
      * Parses the options of a request.
      *
-     * @param discovery whether this is a catalog or health read, which {@code discovery_max_stale}
-     *     makes stale unless the client specifies a consistency mode
+     * @param discovery whether this is a catalog or health read. Such a read defaults to stale mode
+     *     if {@code discovery_max_stale} is set.
      * @throws ApiException BAD_REQUEST with Consul's message if parameters are invalid or conflict
      */
     public static ReadOptions of(ApiRequest request, Queries config, boolean discovery) {
@@ -121,8 +121,8 @@ public record ReadOptions(
         }
         try {
             if (text.charAt(0) != '-' && text.charAt(0) != '+') {
-                // No real index exceeds the signed range, so such a request blocks like any other
-                // with a future index.
+                // Clamp an index above Long.MAX_VALUE. No real index is that large, so the request
+                // blocks like any other request with a future index.
                 long index = Long.parseUnsignedLong(text);
                 return index < 0 ? Long.MAX_VALUE : index;
             }

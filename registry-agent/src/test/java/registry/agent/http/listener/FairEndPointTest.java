@@ -32,7 +32,8 @@ class FairEndPointTest {
                             accepted, null, key, null, new RoundRobinQueue(_ -> {}), _ -> {});
 
             assertThat(endPoint.fill(BufferUtil.allocate(1))).isEqualTo(1);
-            // Polling is far too slow to consume all of the input.
+            // Reading one byte per poll cannot exhaust the input, so a result of 0 means that the
+            // turn has ended.
             await().atMost(20, SECONDS).until(() -> endPoint.fill(BufferUtil.allocate(1)) == 0);
 
             endPoint.onSelected();
