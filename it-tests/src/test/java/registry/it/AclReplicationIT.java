@@ -92,7 +92,8 @@ final class AclReplicationIT {
 
             primary.kill();
             await().atMost(TIMEOUT).until(() -> status(secondary).contains("LastErrorMessage"));
-            // Consul would now allow the first request with any secret ID to do anything.
+            // In this state, Consul would grant every permission to the first request with any
+            // secret ID.
             assertThat(send(secondary, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
             assertThat(send(secondary, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
             String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";

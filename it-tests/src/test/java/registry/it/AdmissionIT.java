@@ -42,8 +42,8 @@ final class AdmissionIT {
     /**
      * A configuration, and the access that it gives on the RPC port.
      *
-     * @param server the server's settings, which also have {@code encrypt}
-     * @param client the client agent's settings, which also have {@code encrypt}
+     * @param server the server's settings in addition to {@code encrypt}
+     * @param client the client agent's settings in addition to {@code encrypt}
      */
     private record Recipe(
             String name,
@@ -62,7 +62,10 @@ final class AdmissionIT {
         certificates = Certificates.in(directory);
     }
 
-    /** A setting with a leading "!" is false. "ca" and "cert" stand for the file settings. */
+    /**
+     * Returns the configurations to test. A setting with a leading "!" is false. "ca" and "cert"
+     * stand for the settings that name the TLS files.
+     */
     static List<Recipe> recipes() {
         String round1 = "!encrypt_verify_incoming !encrypt_verify_outgoing";
         String round2 = "!encrypt_verify_incoming";

@@ -30,7 +30,7 @@ record AllowedDifference(String id, Kind kind, String reason) {
         DEFECT("defect"),
         /** An index that is more fine-grained, and therefore changes less often, than Consul's. */
         FINER("finer"),
-        /** A response that becomes equal shortly afterward, and is sometimes equal immediately. */
+        /** A response that may briefly differ from Consul's before it converges. */
         LAGS("lags"),
         /** The behavior of a later Consul version, which the reason names. */
         NEWER("newer"),
@@ -62,7 +62,7 @@ record AllowedDifference(String id, Kind kind, String reason) {
         }
     }
 
-    /** Entries by id, in the order of the file. */
+    /** Reads the allow file and returns its entries by ID, in file order. */
     static Map<String, AllowedDifference> read(Path file) throws IOException {
         var entries = new LinkedHashMap<String, AllowedDifference>();
         int number = 0;

@@ -33,8 +33,8 @@ final class ConfigurationIT {
 
     /**
      * Uses the configuration with which Consul's client library starts its test agent, plus a
-     * second file that is initially empty. That file is later replaced by one with the file mode
-     * that Puppet uses.
+     * second file that is initially empty. The test later replaces the second file, using the same
+     * file mode as Puppet.
      */
     @Test
     void startsWithTestConfigurationOfConsulClientLibrary() throws Exception {

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /**
  * Replays several hundred calls recorded from Consul 1.9.8 and compares the status, headers,
  * structure, values and index changes of the responses. The calls run once, in order, and each is
- * reported as a separate test. A difference is accepted if {@code allow.txt} lists it. A listed
- * call that no longer differs fails, which keeps that file up to date.
+ * reported as a separate test. A difference is accepted if {@code allow.txt} lists it. To keep that
+ * file up to date, the test also fails if a listed call no longer differs.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class ConformanceIT {
@@ -299,8 +299,7 @@ final class ConformanceIT {
                         .with("retry_join", localServers)
                         .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
-            // The last address is opened by datacenters.py and leads to dc3, with added
-            // latency.
+            // datacenters.py listens on the last address and forwards to dc3 with added latency.
             setup.with("bootstrap_expect", localServers.size())
                     .with(
                             "retry_join_wan",

@@ -185,8 +185,8 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * A background client that writes to another server and verifies there that the victim's check
-     * keeps passing.
+     * A background client that writes through another server, and verifies that this server keeps
+     * reporting the damaged node's check as passing.
      */
     private static final class BackgroundClient implements AutoCloseable {
         private final Node node;

@@ -127,7 +127,8 @@ final class FeatureLevelIT {
     }
 
     /**
-     * Waits until the last levels that one of the servers has recorded match a regular expression.
+     * Waits until the feature levels most recently logged by one of the servers match a regular
+     * expression.
      */
     private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
         await().atMost(TIMEOUT)

@@ -20,7 +20,10 @@ import registry.common.util.ByteArrays;
 final class ForgedGossipIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
-    /** Longer than a forged record can be held back before it takes effect. */
+    /**
+     * How long the test observes the cluster. This exceeds the longest delay before a forged record
+     * takes effect.
+     */
     private static final Duration OBSERVATION = Duration.ofSeconds(3);
 
     /** The version of JGroups, which its TCP transport expects in the first bytes. */

@@ -265,9 +265,9 @@ final class FuzzIT {
     }
 
     /**
-     * Returns patterns for the errors that Consul returns with status 500. They come from the
-     * recorded responses, with wildcards for quoted strings and numbers, and from {@code
-     * refusals.txt}, which cites the source of each.
+     * Returns patterns for the errors that Consul returns with status 500. Some are derived from
+     * the recorded responses, with wildcards for quoted strings and numbers. The rest come from
+     * {@code refusals.txt}, which cites the source of each.
      */
     private static List<Pattern> knownErrors() throws IOException {
         var patterns = new ArrayList<Pattern>();

@@ -90,8 +90,8 @@ final class FuzzInputs {
     };
 
     /**
-     * Requests with invalid framing, each as the HTTP version and headers, a {@code |}, and the
-     * body.
+     * Requests with invalid framing. Each entry has the HTTP version and headers, then a {@code |},
+     * then the body.
      */
     private static final String[] BROKEN_FRAMES = {
         "1.1\r\nContent-Length: 99|some",

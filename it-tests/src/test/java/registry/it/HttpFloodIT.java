@@ -50,8 +50,9 @@ final class HttpFloodIT {
     private static AgentProcess client;
 
     /**
-     * Connections that each send {@code prefix} once and then {@code repeated} for as long as the
-     * agent accepts input. A connection is reopened when the agent closes it.
+     * A set of connections that each send {@code prefix} once, and then send {@code repeated} in a
+     * loop for as long as the agent accepts input. A connection is reopened when the agent closes
+     * it.
      */
     private record Flood(String name, int connections, String prefix, String repeated) {
         Flood(String name, int connections, String request) {
@@ -266,7 +267,8 @@ final class HttpFloodIT {
             var socket = new Socket();
             sockets.add(socket);
             try (socket) {
-                // Small buffers and a reset keep the backlog from outlasting the flood.
+                // Use a small send buffer and close with a TCP reset, so that no queued requests
+                // remain after the flood.
                 socket.setSendBufferSize(16 << 10);
                 socket.setSoLinger(true, 0);
                 socket.bind(new InetSocketAddress("127.0.1.1", 0));

@@ -27,12 +27,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Replays the StatefulSet in {@code deploy/kubernetes} without Kubernetes.
+ * Simulates the StatefulSet in {@code deploy/kubernetes} without Kubernetes.
  *
- * <p>Each pod is the image's entry point in its own network and mount namespaces, with the
- * manifest's arguments, environment and user, a read-only root file system and no capabilities.
- * Every start of a pod gets a new address. A shared hosts file replaces the DNS records of the
- * headless service, and the probes come from a separate host, like a kubelet's probes.
+ * <p>Each pod runs the image's entry point in its own network and mount namespaces. It has the
+ * manifest's arguments, environment and user, a read-only root file system and no capabilities. A
+ * pod gets a new address every time it starts. A shared hosts file replaces the DNS records of the
+ * headless service. Probes come from a separate host, as a kubelet's probes do.
  */
 @Tag("soak")
 class KubernetesIT {
@@ -40,7 +40,10 @@ class KubernetesIT {
     private static final Path ENTRYPOINT = Path.of("../packages/container/docker-entrypoint.sh");
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-    /** Arguments: the hosts file, the writable directory, user, group, and the pod's command. */
+    /**
+     * A script that starts a pod's container. Its arguments are the hosts file, the writable
+     * directory, the user, the group and the pod's command.
+     */
     private static final String START_CONTAINER =
             """
             set -e

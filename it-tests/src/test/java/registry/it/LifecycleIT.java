@@ -70,7 +70,7 @@ final class LifecycleIT {
      */
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
-        // Each transport to a datacenter's servers starts one of each of these threads.
+        // The transport for each datacenter starts its own pair of these threads.
         assertThat(ProcessStats.threadNames(agent.pid()))
                 .containsOnlyOnce("transport-timer", "rpc-timer");
         assertThat(ProcessStats.listeningPorts(agent.pid()))

@@ -39,7 +39,10 @@ final class RandomCallsIT {
         compare(directory, "--count", "80", "--minutes", "0.3", "--seed", "1001", "--client");
     }
 
-    /** Add any failing sequence that this test prints to {@code sequences.txt}, unchanged. */
+    /**
+     * Compares new random call sequences. If this test prints a failing sequence, add it unchanged
+     * to {@code sequences.txt}.
+     */
     @Tag("soak")
     @Test
     void matchesConsulWithNewSeeds(@TempDir Path directory) throws Exception {

@@ -180,8 +180,8 @@ final class RollingUpgradeIT {
                 writer.awaitMore(20);
                 written = writer.stop();
             }
-            // Register the node again. All servers must hold the same state, so none may change
-            // its index alone.
+            // Register the node again. All servers must apply the registration identically,
+            // including its index.
             register(third, external);
             for (AgentProcess server : List.of(first, second, third)) {
                 await().atMost(TIMEOUT)

@@ -115,7 +115,10 @@ final class TerminalIT {
         }
     }
 
-    /** Types arguments for registry, then turns the line into a command that saves its words. */
+    /**
+     * Types arguments after {@code registry} and asserts how the shell completes them. To capture
+     * the completed words, it prepends a {@code printf} that writes them to a file.
+     */
     private void assertCompletes(Writer keyboard, String typed, String... expected)
             throws IOException {
         Path words = directory.resolve("words");

@@ -376,7 +376,10 @@ final class UiIT {
         assertRebindingFails(host, agent);
     }
 
-    /** The policy {@code warn} accepts any secret, and the default token would allow everything. */
+    /**
+     * Verifies that a made-up token does not bypass the rebinding protection. The policy {@code
+     * warn} accepts any secret, and the default token would allow everything.
+     */
     @Test
     void rebindingPageIsNotExemptedByInventedToken() throws Exception {
         var acl =
@@ -453,7 +456,9 @@ final class UiIT {
         return Stream.of(names).map("{\"Service\": \"%s\"}"::formatted).toList();
     }
 
-    /** Registers services on a node without an agent, whose anti-entropy would remove them. */
+    /**
+     * Registers services on a node that has no agent, so that anti-entropy does not remove them.
+     */
     private static void registerExternal(String node, List<String> services) throws Exception {
         put(
                 "/v1/catalog/register",

@@ -34,9 +34,9 @@ import org.junit.jupiter.api.Test;
 import registry.common.util.ByteArrays;
 
 /**
- * Attacks the HTTP, DNS, gossip and RPC ports with unauthenticated clients for several minutes.
- * Compared with an agent that is not attacked, the latency of a legitimate client may increase by
- * less than one second at the 99th percentile and less than three seconds at the maximum.
+ * Attacks the HTTP, DNS, gossip and RPC ports with unauthenticated clients for several minutes. A
+ * legitimate client's latency is compared with that on an agent that is not attacked. The increase
+ * must be less than one second at the 99th percentile, and less than three seconds at the maximum.
  * Afterward, each agent's resident memory must have grown by less than 32 MiB.
  */
 @Tag("soak")

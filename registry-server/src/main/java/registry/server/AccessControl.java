@@ -76,7 +76,10 @@ final class AccessControl implements AclFilter {
         }
     }
 
-    /** Applies the ACL filter of each table. A table without a filter is empty in the result. */
+    /**
+     * Applies the ACL filter of each table. A table without a filter is empty in the result.
+     * Nothing is hidden from a caller with all permissions, or on an unfiltered route.
+     */
     @Override
     public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
         if (caller.rules().equals(CompiledPolicy.ALL)) {
@@ -96,8 +99,9 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Decides from the permissions alone for the object that a request names, so that the result
-     * does not reveal whether a hidden object exists.
+     * Returns whether the response should report that ACLs filtered its results. For the service or
+     * node named in the request, the result depends only on the caller's permissions, so it does
+     * not reveal whether a hidden object exists.
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {
@@ -117,8 +121,8 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Returns the indexes without that of a hidden service, which would reveal that the service
-     * exists.
+     * Returns the indexes that the caller may see. If the requested service is hidden, its index is
+     * removed, because the index would reveal that the service exists.
      */
     private PSortedMap<String, Long> indexes(
             State state, Authorizer caller, ServerRequest request) {

@@ -65,7 +65,7 @@ class ExpensiveReadsTest {
         return read(TxnEndpoint.READ.name(), txn.formatted(prefix));
     }
 
-    /** Takes all permits of the flooder, as its other reads would. */
+    /** Acquires all permits of the flooding client, as its concurrent reads would. */
     private static ClientQuota.Permit occupy() throws InterruptedException {
         return ClientQuota.LONG_READS_PER_CLIENT.acquire(FLOODER, Long.MAX_VALUE);
     }

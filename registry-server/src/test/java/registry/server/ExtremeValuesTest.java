@@ -194,7 +194,10 @@ class ExtremeValuesTest {
                     entry("Part", List.of("0")),
                     entry("Parts", List.of("1")));
 
-    /** Fields that identify an object. A request leaves them to the server; a command has them. */
+    /**
+     * The fields that identify an object. Requests omit them because the server assigns them, but
+     * commands include them.
+     */
     private static final Set<String> ID_FIELDS =
             Set.of(
                     "Session.ID",
@@ -262,7 +265,8 @@ class ExtremeValuesTest {
         } else if (field.equals("Stage.Bytes")) {
             return strings(Base64.getEncoder().encodeToString(archive));
         } else if (Set.of("Op.Node", "OfNode.Node").contains(field)) {
-            return null; // These are objects, unlike the other fields of that name.
+            return null; // In these records the field is an object, unlike other fields with the
+                         // same name.
         }
         return VALID.getOrDefault(field, VALID.get(field.substring(field.indexOf('.') + 1)));
     }

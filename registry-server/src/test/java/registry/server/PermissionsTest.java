@@ -38,8 +38,9 @@ import registry.server.state.State;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Tests each route without a token, with every permission except one that it needs, and with
- * exactly those that it needs. In this test, the secret of a token is the text of its rules.
+ * Tests each route three ways: without a token, with all permissions except a required one, and
+ * with exactly the required permissions. In this test, the secret of a token is the text of its
+ * rules.
  */
 class PermissionsTest {
     private static final String DENIED = "Permission denied";

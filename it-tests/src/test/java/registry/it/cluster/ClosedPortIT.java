@@ -30,8 +30,8 @@ final class ClosedPortIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The period during which a test verifies that the leader does not change. This is longer than
-     * an unreachable leader waits before it transfers leadership.
+     * The period during which a test verifies that the leader does not change. It exceeds the delay
+     * after which an unreachable leader transfers leadership.
      */
     private static final Duration OBSERVATION_PERIOD = Duration.ofSeconds(17);
 

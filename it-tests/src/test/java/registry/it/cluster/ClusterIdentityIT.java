@@ -31,8 +31,9 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Verifies that every agent belongs to exactly one cluster, and changes it only as documented. Each
- * cluster stores its name in the key {@code cluster}, so a read shows which cluster an agent uses.
+ * Verifies that every agent belongs to exactly one cluster, and switches clusters only as
+ * documented. Each cluster stores its name in the key {@code cluster}, so a read shows which
+ * cluster an agent uses.
  */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
@@ -53,7 +54,10 @@ final class ClusterIdentityIT {
     private static final String NO_CLUSTER = "no cluster";
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The address at which a client finds the server that replaces all of its servers. */
+    /**
+     * The ways in which a client learns the address of a new server after all of its old servers
+     * are lost.
+     */
     enum Rebuild {
         SAME_ADDRESS,
         OTHER_CONFIGURED_ADDRESS,
@@ -142,8 +146,8 @@ final class ClusterIdentityIT {
 
             server.kill();
 
-            // The stray server is at a join address, but the client does not adopt it, because it
-            // responded while the client's own server was still running.
+            // The stray server is at a join address. The client still does not adopt it, because
+            // the stray server already responded while the client's own server was running.
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
@@ -308,7 +312,8 @@ final class ClusterIdentityIT {
             client.spawn();
             awaitCluster(client, "second recovery", "production");
 
-            // The old servers are at join addresses and never meet the successor.
+            // The old servers are at the client's join addresses, and never contact the recovered
+            // cluster.
             cluster.kill(List.of(client, cluster.node("s1")));
             cluster.servers().subList(1, 3).forEach(Node::spawn);
             awaitCluster(cluster.node("s2"), "production", "second recovery");

@@ -14,16 +14,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Compares discovery responses with the instances that are really alive. It performs no I/O; {@link
- * DiscoveryWorkload} supplies the responses. An instance is identified by its IP address.
+ * DiscoveryWorkload} supplies the responses. An instance is identified by its IP address. The
+ * checker enforces three rules:
  *
  * <ol>
- *   <li><b>Convergence.</b> After the deadline that follows {@link #expect}, every response of an
- *       agent that can reach a quorum lists exactly the live instances. A failed query is a
- *       violation only if the previous responses have not converged either.
- *   <li><b>One cluster.</b> Every response lists only known instances and includes the marker, an
- *       instance that exists only in the agents' own cluster.
- *   <li><b>Truthful age.</b> Once any agent has returned an index, all lower indexes are outdated.
- *       A later response with a lower index must report at least that age.
+ *   <li><b>Convergence.</b> Once the deadline after {@link #expect} has passed, every agent that
+ *       can reach a quorum must list exactly the live instances. A failed query is a violation only
+ *       if the previous responses have not converged either.
+ *   <li><b>One cluster.</b> Every response must list only known instances. It must also include the
+ *       marker, an instance that exists only in the agents' own cluster.
+ *   <li><b>Accurate staleness.</b> Once any agent has returned an index, all lower indexes are
+ *       outdated. A later response with a lower index must report an age that covers the time since
+ *       it became outdated.
  * </ol>
  *
  * <p>Times are values of {@link System#nanoTime}. This class is thread-safe.
@@ -69,7 +71,10 @@ final class DiscoveryChecker {
     /** The time at which each index was first received. A higher index has a later time. */
     private final NavigableMap<Long, Long> indexSeenAt = new TreeMap<>();
 
-    /** The problem with the latest response of each source that has not converged. */
+    /**
+     * For each source that has not converged, a description of what is wrong with its latest
+     * response.
+     */
     private final Map<Source, String> pending = new HashMap<>();
 
     /** The first message for each rule and source. */

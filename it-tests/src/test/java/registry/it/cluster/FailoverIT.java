@@ -252,8 +252,8 @@ final class FailoverIT {
     }
 
     /**
-     * Verifies that the health history records the election, and that Autopilot reports an unknown
-     * last contact only for the killed leader.
+     * Verifies that the health history records the election, and that Autopilot reports the last
+     * contact as unknown for the killed leader only.
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
         await().atMost(REQUEST_TIMEOUT)

@@ -37,7 +37,8 @@ enum Fault {
     /** A node dies, and an agent of a second cluster starts at its address. */
     REUSED_ADDRESS(Effect.DISCONNECTED),
     /**
-     * A server joins with the data of its own earlier cluster. Then two real servers are killed.
+     * A server joins with data from a different cluster. Then two of the original servers are
+     * killed.
      */
     STRAY_SERVER(Effect.NO_QUORUM),
     /**
@@ -72,7 +73,10 @@ enum Fault {
         return effect != Effect.NO_QUORUM;
     }
 
-    /** Returns whether the fault is only meaningful if it lasts until discovery has reacted. */
+    /**
+     * Returns whether the fault tests service discovery, and must therefore last until discovery
+     * has converged.
+     */
     boolean targetsDiscovery() {
         return switch (this) {
             case HUNG_CLIENT_DISK,

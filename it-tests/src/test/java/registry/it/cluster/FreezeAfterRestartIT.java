@@ -80,8 +80,8 @@ final class FreezeAfterRestartIT {
     }
 
     /**
-     * Runs one round, and returns the time until all members see each other. The time is measured
-     * from when the freeze has ended and the restarted agents are ready.
+     * Runs one round and returns the time until all members see each other. The measurement starts
+     * when the freeze has ended and the restarted agents are ready.
      */
     private static Duration runRound(List<Node> killed, List<Node> frozen, RestartTime restart) {
         if (restart == RestartTime.BEFORE_FREEZE) {

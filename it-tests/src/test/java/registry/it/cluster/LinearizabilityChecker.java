@@ -41,8 +41,8 @@ final class LinearizabilityChecker {
     private final Map<String, BitSet> rejectedSwaps = new HashMap<>();
 
     /**
-     * The expected values of indeterminate swaps that lead, directly or through other such swaps,
-     * to an observed value.
+     * The values that an indeterminate swap expects, if that swap leads to an observed value
+     * directly or through other indeterminate swaps.
      */
     private final Set<String> prerequisiteValues = new HashSet<>();
 

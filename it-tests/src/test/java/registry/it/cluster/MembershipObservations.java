@@ -106,8 +106,8 @@ final class MembershipObservations {
     }
 
     /**
-     * Returns how often each member was logged as failed or left, by name, counting the log lines
-     * that all nodes have written since the previous call or since this object was created.
+     * Returns how often each member was logged as failed or left, by name. Only log lines written
+     * since the previous call, or since this object was created, are counted.
      */
     Map<String, Integer> failedOrLeftMembers() {
         Map<String, Integer> counts = new TreeMap<>();

@@ -52,7 +52,10 @@ final class Nemesis {
     private static final int LARGE_VALUES = 12;
     private static final int LARGE_VALUE_BYTES = 400_000;
 
-    /** Long enough for gossip to mark a member as failed, and for data to become clearly stale. */
+    /**
+     * The duration of an outage. It is long enough for gossip to mark a member as failed, and for
+     * data to become clearly stale.
+     */
     private static final Duration OUTAGE_DURATION = Duration.ofSeconds(11);
 
     private final Cluster cluster;
@@ -76,8 +79,8 @@ final class Nemesis {
      * The durations for which faults stay active.
      *
      * @param maxRandom the upper bound of the random duration of a fault
-     * @param discoveryFault the minimum duration of a fault that {@link Fault#targetsDiscovery};
-     *     such a fault also stays active until discovery has converged
+     * @param discoveryFault the minimum duration of a fault that {@linkplain Fault#targetsDiscovery
+     *     targets discovery}. Such a fault also stays active until discovery has converged.
      */
     record Durations(Duration maxRandom, Duration discoveryFault) {}
 
@@ -341,8 +344,9 @@ final class Nemesis {
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();
-        // A recovery loses the writes that reached only the lost servers. After one write has been
-        // committed without the first of them, the survivor has every acknowledged write.
+        // A recovery loses the writes that reached only the lost servers. Kill one of them and
+        // commit a write first, which forces the survivor to catch up with every acknowledged
+        // write.
         lost.getFirst().kill();
         timeToWrite(Fault.OLD_SERVERS_RETURN, List.of(survivor));
         cluster.kill(List.of(lost.getLast(), survivor));
@@ -424,7 +428,8 @@ final class Nemesis {
         var written = new CountDownLatch(1);
         Duration limit = faultType.keepsQuorum() ? WRITE_TIMEOUT : WRITE_TIMEOUT_AFTER_QUORUM_LOSS;
         while (System.nanoTime() - startNanos < limit.toNanos()) {
-            // The number of attempts varies, so it must not consume the seeded random numbers.
+            // Do not use the seeded generator here, because the number of attempts varies between
+            // runs.
             Node node = agents.get(ThreadLocalRandom.current().nextInt(agents.size()));
             String key = "/v1/kv/pulse/" + probeCount.incrementAndGet();
             Thread.ofVirtual()

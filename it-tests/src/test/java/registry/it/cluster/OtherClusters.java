@@ -12,8 +12,8 @@ import registry.it.Node;
 
 /**
  * Starts agents of other clusters as guests on the network of the cluster under test. Each guest
- * registers {@link DiscoveryWorkload#FOREIGN_SERVICE}, unless it is a former server of that
- * cluster.
+ * registers {@link DiscoveryWorkload#FOREIGN_SERVICE}, except for former servers of the cluster
+ * under test.
  */
 final class OtherClusters {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -42,7 +42,8 @@ final class OtherClusters {
     }
 
     /**
-     * Starts a server alone, then restarts it with its data as a server of the cluster under test.
+     * Starts a server that bootstraps its own cluster, then restarts it with that data and makes it
+     * join the cluster under test.
      */
     Node joinServerWithOwnData() {
         Node stray = startServer(cluster.addHost());

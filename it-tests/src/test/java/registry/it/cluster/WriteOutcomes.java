@@ -20,9 +20,9 @@ import registry.common.client.RegistryClient;
  * Verifies that the reported outcome of a write is true: an acknowledged write is in the agent's
  * own cluster, and a rejected write is never applied.
  *
- * <p>Every agent sends uniquely named transactions and session creations that succeed only while a
- * gate is open. The gate opens and closes continuously, so a delayed duplicate of a rejected write
- * can find it open.
+ * <p>Every agent sends uniquely named transactions and session creations. They succeed only while a
+ * precondition, called the gate, is met. The workload opens and closes the gate continuously, so a
+ * delayed duplicate of a rejected write could succeed and would be detected.
  */
 final class WriteOutcomes extends Workload {
     /** A request timeout that is long enough to receive the outcome of the agent's own retries. */

@@ -9,7 +9,8 @@ import registry.it.Launcher;
 
 class EntrypointIT {
     /**
-     * The entry point reads the subcommands from the help text, which {@link EntrypointTest} fakes.
+     * Uses the real help text, from which the entry point reads the subcommands. {@link
+     * EntrypointTest} uses a fake one.
      */
     @Test
     void recognizesSubcommandInRealHelpText() {

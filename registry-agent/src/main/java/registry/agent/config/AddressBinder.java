@@ -66,8 +66,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Returns the addresses on which a client protocol listens: its key in {@code addresses}, or
-     * else {@code client_addr}. The address of a Unix socket starts with {@code unix://}.
+     * Returns the addresses on which a client protocol listens. They come from the protocol's key
+     * in {@code addresses} if it is set, and otherwise from {@code client_addr}. The address of a
+     * Unix socket starts with {@code unix://}.
      */
     List<String> listeners(String protocol) {
         String override = settings.section("addresses").getString(protocol);
@@ -121,7 +122,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
 
     /**
      * Returns the configured tagged addresses plus {@code lan}, {@code wan} and their IPv4 or IPv6
-     * variants, which take precedence.
+     * variants. The added entries replace configured entries with the same name.
      */
     private SortedMap<String, String> tagged(String advertise) {
         String text = settings.getString("advertise_addr_wan");
@@ -162,7 +163,10 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         return address;
     }
 
-    /** Validates an IP address and returns its canonical form, which other agents compare. */
+    /**
+     * Validates an IP address and returns its canonical form. Other agents compare addresses as
+     * strings.
+     */
     private static String ip(String key, String text) {
         String address = IpAddresses.withoutBrackets(text);
         throwIf(!IpAddresses.isIp(address), "%s: \"%s\" is not an IP address", key, text);

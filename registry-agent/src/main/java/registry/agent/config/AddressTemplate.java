@@ -86,7 +86,8 @@ record AddressTemplate(String key, HostDefaults host) {
         for (List<String> step : steps(pipeline)) {
             if (text != null) {
                 throw templateError(
-                        String.join(" ", step), "no function may follow one that returns a string");
+                        String.join(" ", step),
+                        "the previous function returns a string and must be the last in the pipeline");
             }
             if (addresses == null) {
                 addresses = source(step);
@@ -136,10 +137,7 @@ record AddressTemplate(String key, HostDefaults host) {
         return steps;
     }
 
-    /**
-     * Evaluates the first function of a pipeline. Functions such as {@code GetPrivateIP} are
-     * complete pipelines.
-     */
+    /** Evaluates the first function of a pipeline, which selects the initial addresses. */
     private List<HostAddress> source(List<String> step) {
         return switch (step.getFirst()) {
             case "GetAllInterfaces" -> host.addresses();

@@ -31,7 +31,7 @@ import registry.server.config.ServerConfig;
 /**
  * The agent's configuration after defaults, files and flags have been merged and validated. The
  * components are named after the keys in {@code settings.txt}. To add a setting, add a line to that
- * file and a component to the appropriate record, and read the key in that record's binder.
+ * file, add a component to the appropriate record, and read the key in that record's binder.
  */
 public record AgentConfig(
         NodeConfig node,
@@ -227,7 +227,7 @@ public record AgentConfig(
 
     /**
      * The telemetry settings. The Prometheus format is disabled if {@code prometheusRetention} is
-     * zero. A non-empty {@code host} becomes part of the names of gauges.
+     * zero. If {@code host} is not empty, it is included in gauge names.
      */
     public record Telemetry(
             Duration prometheusRetention,

@@ -60,8 +60,8 @@ public final class AgentFlags {
     }
 
     /**
-     * Converts the given flags to a tree with the keys of configuration files. Flags without a key
-     * are skipped.
+     * Converts command-line flags to a JSON tree in the format of a configuration file. Flags that
+     * do not correspond to a configuration key are skipped.
      */
     public static ObjectNode settings(Map<String, List<String>> given) {
         ObjectNode tree = JsonNodeFactory.instance.objectNode();

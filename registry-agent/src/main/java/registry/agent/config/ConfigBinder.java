@@ -260,8 +260,8 @@ record ConfigBinder(
                 "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
         if (expect > 1 && expect % 2 == 0) {
             warnings.accept(
-                    ("bootstrap_expect is set to %d: an even number of servers tolerates no "
-                                    + "more failures than one server fewer")
+                    ("bootstrap_expect is set to %d: an even number of servers does not "
+                                    + "improve fault tolerance; use an odd number such as 3 or 5")
                             .formatted(expect));
         }
         return bootstrap || (devMode && server) ? 1 : expect;

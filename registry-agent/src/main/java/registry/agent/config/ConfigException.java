@@ -3,7 +3,8 @@ package registry.agent.config;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An invalid configuration. The message names the file, the key, the value and what was expected.
+ * An error in the configuration. Where possible, the message names the file, the key, the invalid
+ * value and the expected value.
  */
 public final class ConfigException extends RuntimeException {
     private static final long serialVersionUID = 1L;

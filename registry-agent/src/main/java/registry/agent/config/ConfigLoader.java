@@ -49,8 +49,8 @@ public final class ConfigLoader {
     private @Nullable Report report;
 
     /**
-     * How the agent would treat each setting in a set of Consul configuration files. Each entry
-     * names its file.
+     * A report of how the agent would treat each setting in a set of Consul configuration files.
+     * Entries for individual settings name their file.
      */
     public record Report(List<String> rejected, List<String> warnings, List<String> supported) {}
 
@@ -88,8 +88,9 @@ public final class ConfigLoader {
     }
 
     /**
-     * Validates configuration files. Files that contain nothing but service and check definitions
-     * are validated on their own. Any other files must form a complete configuration.
+     * Validates configuration files. If the files define services or checks and contain no agent
+     * settings, only the definitions are validated. Otherwise the files must form a complete
+     * configuration.
      */
     public static Validation validate(List<String> paths, String format) {
         var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
@@ -105,7 +106,10 @@ public final class ConfigLoader {
         return new Validation(loader.errors, loader.warnings);
     }
 
-    /** Returns a report on the given files that lists all errors instead of throwing the first. */
+    /**
+     * Returns a report on the given files. Errors are collected in the report instead of being
+     * thrown.
+     */
     public static Report report(List<String> paths, String format) {
         var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
         var report = new Report(new ArrayList<>(), loader.warnings, new ArrayList<>());
@@ -158,8 +162,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Reports an HTTPS port without a certificate. Next to a plain HTTP port this is only a
-     * warning, because HashiCorp's Go test helper configures agents that way.
+     * Reports an error if HTTPS is enabled without a certificate. If plain HTTP is also enabled,
+     * this is only a warning, because HashiCorp's Go test helper configures agents that way.
      */
     private void checkHttpsCertificate(AgentConfig config) {
         if (config.https().addresses().isEmpty() || config.https().files().certificate() != null) {
@@ -168,11 +172,15 @@ public final class ConfigLoader {
         boolean hasPlainHttp = config.ports().http() > 0 && !config.http().addresses().isEmpty();
         (hasPlainHttp ? warnings : errors)
                 .add(
-                        "HTTPS has no certificate and rejects all clients (auto_encrypt does not issue one): create a certificate with \"registry tls cert create -client\" and set cert_file and key_file, or set ports.https to -1 and use ports.http");
+                        "HTTPS has no certificate and rejects all clients: auto_encrypt does "
+                                + "not issue HTTPS certificates. Create one with \"registry tls cert "
+                                + "create -client\" and set cert_file and key_file. To use plain HTTP "
+                                + "instead, set ports.https to -1 and use ports.http");
     }
 
     private void readAll() {
-        // List flags come before the lists from files, and scalar flags override the files.
+        // Values from list flags precede the values from files, whereas scalar flags override the
+        // files.
         ObjectNode lists = sources.flags().deepCopy();
         lists.removeIf(value -> !value.isArray());
         ObjectNode values = sources.flags().deepCopy();

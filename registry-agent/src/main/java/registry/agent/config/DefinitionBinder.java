@@ -87,8 +87,8 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
     }
 
     /**
-     * Returns the check with its command in {@code args}. Consul 0.3 used {@code script}, which a
-     * shell runs.
+     * Returns the check with its command in {@code args}. Converts the {@code script} field of
+     * Consul 0.3 to a shell command.
      */
     private ObjectNode normalizeScript(String path, Settings check) {
         String script = check.getString("script");

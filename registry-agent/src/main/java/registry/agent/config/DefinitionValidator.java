@@ -15,10 +15,10 @@ import registry.server.catalog.MetadataValidator;
 import registry.server.rpc.FieldLimits;
 
 /**
- * Validates service and check definitions from files, flags and API requests. The order of the
- * rules and the messages are those of Consul's API; the limits on length and number and the
- * reserved check ID are additions. Each method returns the message of the first violated rule, or
- * an empty result if the definition is valid.
+ * Validates service and check definitions from files, flags and API requests. The rule order and
+ * the messages follow Consul's API. This agent also limits lengths and counts, and rejects the
+ * reserved check ID. Each {@code validate} method returns the message of the first violated rule,
+ * or an empty result if the definition is valid.
  */
 public final class DefinitionValidator {
     /** The maximum number of checks of one service. */
@@ -136,8 +136,9 @@ public final class DefinitionValidator {
     }
 
     /**
-     * Validates that the tagged addresses for an IP version have that version. Consul reports this
-     * error with status 500 instead of 400.
+     * Validates that each tagged address whose tag ends in {@code _ipv4} or {@code _ipv6} belongs
+     * to that IP version. Only the {@code lan} and {@code wan} tags are checked. Consul reports
+     * this error with status 500 instead of 400.
      */
     public static Optional<String> validateTaggedAddresses(
             SortedMap<String, ServiceAddress> addresses) {

@@ -10,8 +10,8 @@ import registry.agent.config.ValueType.Section;
 /**
  * The result of loading all configuration sources.
  *
- * @param errors problems that disable a part of the agent. They fail {@code registry validate}, but
- *     do not prevent the start, because checks and DNS still work
+ * @param errors problems that disable part of the agent. They make {@code registry validate} fail,
+ *     but do not prevent startup, because checks and DNS still work.
  * @param settings all keys that were set, except services, checks and watches
  */
 public record LoadedConfig(

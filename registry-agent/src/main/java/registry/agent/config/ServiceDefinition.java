@@ -11,8 +11,8 @@ import registry.api.ServiceAddress;
 import registry.api.Weights;
 
 /**
- * A service instance as a file, a flag or an API request defines it. {@code id} defaults to the
- * name. The service mesh settings are stored but have no effect.
+ * The definition of a service instance from a file, a flag or an API request. {@code id} defaults
+ * to the name. The service mesh settings are stored but have no effect.
  */
 public record ServiceDefinition(
         String id,

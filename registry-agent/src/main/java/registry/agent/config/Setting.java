@@ -26,7 +26,10 @@ record Setting(
         REJECTED
     }
 
-    /** Returns why the key is ignored or rejected, in a form that can end a sentence. */
+    /**
+     * Returns the reason why the key is ignored or rejected. The first letter is lowercased for use
+     * within a sentence, unless it starts an acronym.
+     */
     String reason() {
         boolean isWord = description.length() > 1 && !Character.isUpperCase(description.charAt(1));
         return isWord
@@ -35,8 +38,8 @@ record Setting(
     }
 
     /**
-     * Returns the value after checking its range. For a positive setting, zero and negative values
-     * select the default.
+     * Returns the value after checking its range. If the setting is marked {@code positive}, a zero
+     * or negative value selects the default.
      */
     long inRange(long value) {
         if (positive && value <= 0) {
@@ -56,8 +59,8 @@ record Setting(
     }
 
     /**
-     * Returns the duration after checking its minimum. For a positive setting, zero and negative
-     * values select the default.
+     * Returns the duration after checking its minimum. If the setting is marked {@code positive}, a
+     * zero or negative value selects the default.
      */
     Duration inRange(Duration value) {
         if (positive && !value.isPositive()) {

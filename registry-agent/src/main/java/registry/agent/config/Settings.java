@@ -184,7 +184,7 @@ record Settings(ObjectNode tree, Section section) {
 
     /**
      * Returns the object under {@code singular} and the objects in the list under {@code plural},
-     * by their paths.
+     * keyed by their paths in the configuration.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {
         var all = new LinkedHashMap<String, Settings>();

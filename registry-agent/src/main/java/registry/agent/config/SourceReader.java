@@ -139,7 +139,8 @@ final class SourceReader {
         String message = String.valueOf(e.getOriginalMessage());
         int details = message.indexOf(" (for ");
         message = details < 0 ? message : message.substring(0, details);
-        // Hide long tokens, which may be unquoted keys or passwords.
+        // Hide long words in the message, because they may be unquoted encryption keys or
+        // passwords.
         message = message.replaceAll("'[^'\\s]{13,}'", "'…'");
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }

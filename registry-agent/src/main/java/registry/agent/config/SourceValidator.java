@@ -32,8 +32,8 @@ final class SourceValidator {
     private final List<String> unknown = new ArrayList<>();
 
     /**
-     * A key that a source sets. {@code isActive} is false if the value is the default or its
-     * section is disabled.
+     * A key that a source sets. {@code isActive} is false if the value is the default, if it
+     * enables nothing, or if its section is disabled.
      */
     record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 
@@ -45,8 +45,8 @@ final class SourceValidator {
     /**
      * Returns the validated tree.
      *
-     * @throws ConfigException for the first invalid value, or else with all unknown keys in
-     *     Consul's format
+     * @throws ConfigException if a value is invalid or a key is unknown. The message describes the
+     *     first invalid value or, if there is none, lists all unknown keys in Consul's format.
      */
     static ObjectNode check(
             String source, JsonNode raw, Section section, Consumer<KeyUsage> usages) {
@@ -106,8 +106,8 @@ final class SourceValidator {
     }
 
     /**
-     * Returns whether a value enables anything. False, empty values and numbers that are not
-     * positive do not.
+     * Returns whether a value enables anything. Returns false for {@code false}, empty values, and
+     * numbers that are not positive.
      */
     private static boolean isActive(JsonNode value) {
         if (value.isContainerNode()) {
@@ -136,7 +136,10 @@ final class SourceValidator {
         return source.endsWith("hcl");
     }
 
-    /** Unwraps a list with a single element, which is accepted in place of the element. */
+    /**
+     * Returns the element of a single-element list, or any other value unchanged. Such a list is
+     * accepted wherever a single value is expected.
+     */
     private static JsonNode unwrapped(JsonNode raw) {
         return raw.isArray() && raw.size() == 1 ? raw.get(0) : raw;
     }
@@ -254,7 +257,7 @@ final class SourceValidator {
 
     private static String describe(String path, JsonNode value) {
         return value.isValueNode() && SECRET.matcher(path).find()
-                ? "a value of another type"
+                ? "wrong type (value redacted)"
                 : describe(value);
     }
 

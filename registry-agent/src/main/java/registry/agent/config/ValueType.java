@@ -33,7 +33,10 @@ sealed interface ValueType {
         }
     }
 
-    /** An object with a fixed set of keys, by normalized name and alias. */
+    /**
+     * An object with a fixed set of keys. The map contains each setting under its normalized name
+     * and its aliases.
+     */
     record Section(Map<String, Setting> keys) implements ValueType {}
 
     /** A list of objects that have the same keys. */

@@ -30,7 +30,7 @@ class GrpcCheckTest {
     private static final String PING =
             HexFormat.of().formatHex("registry".getBytes(StandardCharsets.US_ASCII));
 
-    /** {@code :status: 200} and the gRPC content type. */
+    /** The HPACK encoding of {@code :status: 200} and the gRPC content type. */
     private static final String HEADER_BLOCK = "88" + field("content-type", "application/grpc");
 
     private static final String SETTINGS = frame(4, 0, 0, "");

@@ -79,7 +79,10 @@ class TcpCheckTest {
                 .startsWith("dial tcp [::1]:" + port);
     }
 
-    /** The name is sent with SNI, which a server with several certificates needs. */
+    /**
+     * The check must send the server name with SNI, so that a server with several certificates can
+     * select one.
+     */
     @Test
     void sendsConfiguredServerNameInTlsHandshake(@TempDir Path dir) throws Exception {
         var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();

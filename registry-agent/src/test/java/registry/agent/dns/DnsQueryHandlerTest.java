@@ -481,7 +481,10 @@ class DnsQueryHandlerTest {
         assertThat(bytes.toString(StandardCharsets.UTF_8)).isEqualTo("a=" + value);
     }
 
-    /** Resolvers that use QNAME minimization treat NXDOMAIN as proof that no name below exists. */
+    /**
+     * Resolvers that use QNAME minimization treat NXDOMAIN as proof that the name has no
+     * subdomains.
+     */
     @ParameterizedTest
     @ValueSource(
             strings = {

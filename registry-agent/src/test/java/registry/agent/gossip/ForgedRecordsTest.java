@@ -22,7 +22,7 @@ class ForgedRecordsTest {
     private static final long FORGED_AT_MILLIS = 20_000;
     private static final long END_MILLIS = 50_000;
 
-    /** The simulated time of day when the record is sent, on the slowest clock. */
+    /** The simulated wall-clock time on the slowest clock when the forged record is sent. */
     private static final long WALL_MILLIS = 1_000_000 + FORGED_AT_MILLIS;
 
     private static final long HIGHEST_INCARNATION =

@@ -41,7 +41,7 @@ final class Simulation {
     private static final int MAX_SEEDS = 10;
 
     /**
-     * The time after a message from a node within which it is an error to mark that node as failed.
+     * How long after receiving a message from a node an observer must not mark that node as failed.
      */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
@@ -58,7 +58,7 @@ final class Simulation {
 
     private record Event(long at, long order, Runnable action) {}
 
-    /** A record that an observer has marked a node as failed. */
+    /** An event in which an observer marked a node as failed. */
     record FailureDetection(long time, Machine observer, String node) {}
 
     final Map<String, Machine> machines = new LinkedHashMap<>();
@@ -566,8 +566,9 @@ final class Simulation {
     }
 
     /**
-     * Sends a message over simulated TCP, which preserves order and retransmits after a partition
-     * heals.
+     * Sends a message over simulated TCP. Messages arrive in order unless a partition delays them.
+     * During a partition, delivery is retried every {@link #RETRANSMISSION_DELAY_MILLIS}, and the
+     * message is dropped after 20 attempts.
      */
     private void message(Process from, InetSocketAddress to, ProtocolEvent message) {
         from.sent++;

@@ -99,8 +99,8 @@ record TestNode(
 
     /**
      * Returns a free port below the ephemeral range, so that an outgoing connection cannot take it
-     * before it is used. No port is returned twice, because 50 random ports contain a duplicate in
-     * one of 18 runs.
+     * before it is used. No port is returned twice. Otherwise, a run that picks 50 random ports
+     * would get a duplicate about 5% of the time.
      */
     static int freePort() throws IOException {
         while (true) {

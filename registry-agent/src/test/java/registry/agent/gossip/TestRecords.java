@@ -32,7 +32,7 @@ final class TestRecords {
                 0);
     }
 
-    /** Returns a copy of a record in which the JSON fields have other values. */
+    /** Returns a copy of a record with the given JSON fields replaced. */
     static MemberRecord forge(MemberRecord record, Map<String, ?> fields) {
         var tree = (ObjectNode) Json.tree(Json.write(record));
         fields.forEach((name, value) -> {

@@ -383,8 +383,8 @@ public record AclEndpoint(
     }
 
     /**
-     * Returns whether {@code expected} is empty or equals {@code field} of an element of the list
-     * {@code listName}.
+     * Returns whether any element of the list {@code listName} has the value {@code expected} in
+     * {@code field}. Returns true if {@code expected} is empty.
      */
     private static boolean listContains(
             JsonNode object, String listName, String field, String expected) {
@@ -441,7 +441,10 @@ public record AclEndpoint(
         return json;
     }
 
-    /** Returns the permissions that this server has denied, or has only warned about. */
+    /**
+     * Returns the permission checks that failed on this server, including those that only caused a
+     * warning.
+     */
     private static ReadPlan denials() {
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());
     }

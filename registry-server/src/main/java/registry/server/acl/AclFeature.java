@@ -118,8 +118,9 @@ public final class AclFeature implements Feature {
     }
 
     /**
-     * Creates a token resolver. Agents generate their node tokens and announce the digests in
-     * gossip. If gossip is open to any host, only this server's own node token grants permissions.
+     * Creates a token resolver. Each agent generates its own node token and announces the token's
+     * digest in gossip. If gossip does not authenticate members, the node tokens of other agents
+     * grant only anonymous permissions.
      */
     public static StateTokenResolver tokenResolver(ServerConfig config, MembershipView members) {
         return new StateTokenResolver(

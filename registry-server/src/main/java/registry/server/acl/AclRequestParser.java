@@ -31,9 +31,10 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The parser of requests that create, update or delete tokens, policies and roles. Each method
- * decodes the request immediately and returns a supplier that validates it and builds the command,
- * so that the endpoint can check permissions in between. Source: Consul 1.9.8
+ * The parser of requests that create, update or delete tokens, policies and roles. These requests
+ * are parsed in two steps, so that the endpoint can check permissions in between: a method decodes
+ * the request, and the supplier that it returns validates the request and builds the command.
+ * Source: Consul 1.9.8
  */
 public final class AclRequestParser {
     private static final String RESERVED_ID_PREFIX = "00000000-0000-0000-0000-0000000000";

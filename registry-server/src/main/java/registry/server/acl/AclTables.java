@@ -174,14 +174,15 @@ public final class AclTables {
                 .toList();
     }
 
-    /** Returns the number of tokens that logins with an auth method have created. */
+    /** Returns the number of tokens that were created by logging in with an auth method. */
     public static int loginTokenCount(StateView state, String authMethod) {
         return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).size();
     }
 
     /**
-     * Returns the keys of the tokens that logins with an auth method have created. It omits
-     * replicated tokens, which belong to an auth method of the primary datacenter.
+     * Returns the keys of the tokens that were created by logging in with an auth method.
+     * Replicated tokens are omitted, because they belong to an auth method of the primary
+     * datacenter.
      */
     public static List<String> loginTokenIds(StateView state, String authMethod) {
         return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).values().stream()

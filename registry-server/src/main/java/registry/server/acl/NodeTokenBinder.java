@@ -16,7 +16,8 @@ import registry.server.state.StateStore;
 
 /**
  * The leader task that binds each node to the first token that its agent announces in gossip. Any
- * other token is treated as the anonymous token until the node is removed from the catalog.
+ * other token announced for that node is treated as the anonymous token until the node is removed
+ * from the catalog.
  */
 public final class NodeTokenBinder {
     private static final Logger log = LoggerFactory.getLogger(NodeTokenBinder.class);

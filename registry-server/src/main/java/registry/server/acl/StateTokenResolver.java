@@ -50,7 +50,8 @@ public final class StateTokenResolver implements TokenResolver {
     /**
      * A gossip member that announces the digest of a secret.
      *
-     * @param isTrusted whether joining gossip is restricted enough for the claim to grant anything
+     * @param isTrusted whether the claim may grant permissions, which requires that gossip
+     *     authenticates members or that the member is this server
      */
     public record Claim(String node, String nodeId, boolean isTrusted) {}
 
@@ -129,9 +130,9 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns the token that an agent has created for its node. Digests are public, so other
-     * members may announce the same one. That must not take away the identity of the secret's real
-     * holder.
+     * Returns the token that an agent has generated for its node, or the anonymous token if no
+     * claim is valid. Digests are public, so other members can announce the same digest. All claims
+     * are considered, so that a copied digest cannot displace the node that holds the secret.
      */
     private AclToken nodeToken(State state, List<Claim> claims, String digest) {
         List<AclGrants.NodeIdentity> identities =

@@ -150,8 +150,8 @@ public final class CatalogTable {
     }
 
     /**
-     * Returns the index since which all checks of the entry have been passing. The result is
-     * meaningful only if they are passing now.
+     * Returns the index at which the entry last became healthy, meaning that all of its checks were
+     * passing. The result is meaningful only if the entry is currently healthy.
      */
     public static long passingIndex(StateView state, ServiceEntry entry) {
         String node = entry.node().node();

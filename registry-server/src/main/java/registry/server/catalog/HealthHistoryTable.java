@@ -25,8 +25,9 @@ public final class HealthHistoryTable {
     static final int MAX_CHANGES = 20_000;
 
     /**
-     * The limit for the names and IDs of a change together. It bounds the table in bytes: changes
-     * outlive their checks, and no request can delete them.
+     * The maximum total length of the names and IDs in one change. Longer changes are not recorded.
+     * This bounds the table's size in bytes, which matters because changes outlive their checks and
+     * cannot be deleted through the API.
      */
     private static final int MAX_NAMES_LENGTH = 1024;
 
@@ -64,7 +65,8 @@ public final class HealthHistoryTable {
     }
 
     /**
-     * Records the removal of a check. Not called for checks that are removed with their service.
+     * Records the removal of a check. It is not called for checks that are removed together with
+     * their service or node, except for serfHealth.
      */
     static void recordCheckRemoval(Tx tx, HealthCheck check) {
         add(tx, tx.wallClock(), check, check.status(), "", "");

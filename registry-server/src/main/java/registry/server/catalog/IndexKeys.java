@@ -24,8 +24,9 @@ public final class IndexKeys {
     private IndexKeys() {}
 
     /**
-     * Returns the key that marks an imported node with a serfHealth check until its agent registers
-     * it. The node's rows are kept while the marker exists.
+     * Returns the key that marks an imported node as waiting for its agent to register. Only nodes
+     * with a serfHealth check are marked. The leader keeps a marked node until a timeout expires,
+     * even if the node is unknown to gossip.
      */
     public static String awaited(String node) {
         return "awaited/" + Keys.fold(node) + Keys.END;

@@ -18,7 +18,7 @@ import registry.server.state.Keys;
 /**
  * The validator of catalog registrations, which also fills in defaults. Source: Consul 1.9.8
  *
- * @param datacenter the default for registrations that name no datacenter
+ * @param datacenter the default for registrations without a datacenter
  * @param typeOf derives a check's type from its definition; see {@code ServerConfig#typeOf}
  */
 public record RegistrationValidator(

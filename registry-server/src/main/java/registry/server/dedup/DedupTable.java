@@ -54,12 +54,14 @@ public final class DedupTable {
     static final int MAX_CLIENT_BYTES = 512 << 10;
 
     /**
-     * The client size up to which a write skips the check of the table's total size, which keeps
-     * ordinary writes cheap.
+     * The size of a client's stored results up to which its writes skip the check of the table's
+     * total size. Skipping the check keeps ordinary writes cheap.
      */
     static final int SMALL_CLIENT_BYTES = 4 << 10;
 
-    /** The maximum size of all clients above {@link #SMALL_CLIENT_BYTES} together. */
+    /**
+     * The maximum total size of the results of all clients that exceed {@link #SMALL_CLIENT_BYTES}.
+     */
     static final int MAX_LARGE_CLIENTS_BYTES = 8 << 20;
 
     /**

@@ -37,7 +37,8 @@ public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
         if (outcome == null && mayUseLog) {
             try {
                 log.accept(reject);
-                // The command returns only if an earlier attempt reached the log first.
+                // Proposing the rejection returns normally only if an earlier attempt reached the
+                // log first.
                 outcome = DedupTable.outcome(state.get(), id).orElse(null);
             } catch (ApiException logged) {
                 outcome = logged;

@@ -4,34 +4,47 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way in which memory admission control limits a table.
+ * The policy that memory admission control applies to a table.
  *
- * @param rejectsNewRowsWhenFull whether the table gets no new rows while the heap of a server is
- *     three quarters full
- * @param rowBytes estimates the memory of a row of application data, whose growth is limited once
- *     the heap is five eighths full; null for other tables
+ * @param rejectsNewRowsWhenFull whether new rows are rejected while the heap of any server is three
+ *     quarters full
+ * @param rowBytes estimates the size of a row in bytes, or null if the table does not hold
+ *     application data. The growth of application data is limited once the heap is five eighths
+ *     full.
  */
 public record MemoryAccounting<R>(
         boolean rejectsNewRowsWhenFull, @Nullable ToLongFunction<R> rowBytes) {
     /** The estimated memory of a row apart from its variable content. */
     public static final int ROW_OVERHEAD_BYTES = 500;
 
-    /** For a table that bounds its own size, or whose rows accompany those of a limited table. */
+    /**
+     * Returns the policy for a table that needs no limit, because it bounds its own size or grows
+     * only together with a limited table.
+     */
     public static <R> MemoryAccounting<R> exempt() {
         return new MemoryAccounting<>(false, null);
     }
 
-    /** For a table that may grow until the heap is full. Its rows can then grow only a little. */
+    /**
+     * Returns the policy for a table that may grow until the heap is three quarters full. After
+     * that, new rows are rejected and existing rows may grow only within a small allowance.
+     */
     public static <R> MemoryAccounting<R> untilFull() {
         return new MemoryAccounting<>(true, null);
     }
 
-    /** For application data, which stops growing early to leave room for the catalog. */
+    /**
+     * Returns the policy for application data, which is limited earlier than other tables to leave
+     * room for the catalog.
+     */
     public static <R> MemoryAccounting<R> applicationData(ToLongFunction<R> rowBytes) {
         return new MemoryAccounting<>(true, rowBytes);
     }
 
-    /** Returns a copy that admits new rows into a full heap, within a small allowance. */
+    /**
+     * Returns a copy that still admits new rows, within a small allowance, when the heap is three
+     * quarters full.
+     */
     public MemoryAccounting<R> admittingRowsWhenFull() {
         return new MemoryAccounting<>(false, rowBytes);
     }

@@ -28,13 +28,16 @@ public record TableSpec<R>(
         Predicate<R> visibleTo(Authorizer caller, State state, ServerRequest request);
     }
 
-    /** Declares a table whose rows are visible to the callers that pass a test. */
+    /** Declares a table in which a caller sees only the rows that {@code canRead} accepts. */
     public static <R> TableSpec<R> filtered(
             TableDef<R> table, BiPredicate<Authorizer, R> canRead, MemoryAccounting<R> memory) {
         return new TableSpec<>(table, (caller, _, _) -> row -> canRead.test(caller, row), memory);
     }
 
-    /** Declares a table that is empty for every caller with restricted permissions. */
+    /**
+     * Declares a table that appears empty to callers with restricted permissions, except in
+     * unfiltered queries.
+     */
     public static <R> TableSpec<R> hidden(TableDef<R> table, MemoryAccounting<R> memory) {
         return new TableSpec<>(table, null, memory);
     }

@@ -47,8 +47,9 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     private Object submit(Op<?> command) {
-        // Only a later command can observe a lock-delay, so it is enough to start it just before
-        // the next one. If this proposal fails, the delay stays pending and the key stays blocked.
+        // Pending lock-delays affect only later commands, so it is enough to start them just
+        // before the next command. If this proposal fails, the delays stay pending and their keys
+        // cannot be acquired.
         fsm.startLockDelays().ifPresent(this::append);
         return await(append(command));
     }

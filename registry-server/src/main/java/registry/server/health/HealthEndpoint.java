@@ -184,7 +184,8 @@ public final class HealthEndpoint {
     /**
      * A {@link ServiceEntry} as returned for {@code ?passing-index}.
      *
-     * @param passingIndex the index since which all checks have been passing, or 0 if one is not
+     * @param passingIndex the index at which the entry last became healthy, or 0 if any check is
+     *     not passing
      */
     record IndexedEntry(
             Node node, NodeService service, List<HealthCheck> checks, long passingIndex) {

@@ -13,8 +13,8 @@ import registry.server.state.TableDef;
 @Deterministic
 public final class KvTable {
     /**
-     * The key of the index of the newest deletion whose tombstone was reaped. No prefix query
-     * reports a lower index.
+     * The index key that records the newest deletion whose tombstone has been reaped. No prefix
+     * query reports a lower index.
      */
     static final String REAPED = "tombstones-reaped";
 
@@ -116,8 +116,8 @@ public final class KvTable {
     }
 
     /**
-     * Returns the index of the last change under the prefix, or the index of the whole store if the
-     * prefix is empty or matches no key.
+     * Returns the index of the last change under the prefix. Returns the index of the whole store
+     * if the prefix is the empty string or matches no key.
      */
     static long treeIndex(StateView state, String prefix) {
         long newest =

@@ -112,7 +112,10 @@ public final class CatalogMembers implements MembershipView {
         return view;
     }
 
-    /** Returns whether a node was registered through the API and does not belong to this member. */
+    /**
+     * Returns whether a node is external, that is, registered through the API without an agent. A
+     * node with the member's own ID does not count as external.
+     */
     private static boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
         return node != null
                 && !hasAgent(catalog, node)
@@ -147,7 +150,8 @@ public final class CatalogMembers implements MembershipView {
         if (confirmed == State.FAILED) {
             warn(
                     member,
-                    "its node is bound to an agent's token and has another address; if the host was reinstalled, deregister the node");
+                    "the node is registered with a different address and is bound to an "
+                            + "agent's token; if the host was reinstalled, deregister the node");
         }
         return withState(member, confirmed);
     }

@@ -61,8 +61,8 @@ public final class LeaderLoop implements AutoCloseable {
             boolean changed = true;
             while (!closed) {
                 long term = leadingTerm.getAsLong();
-                // A signal on a follower may be the only trace of a term that was too short for
-                // this loop to observe.
+                // A follower also reports lost leadership after each signal, because it may have
+                // been the leader too briefly for this loop to notice.
                 if (lastTerm != 0 && term != lastTerm || changed && term == 0) {
                     leadershipLost.run();
                 }

@@ -145,7 +145,8 @@ public final class MemoryAdmissionControl implements Proposer {
             return true;
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
-        // Large updates leave half of the allowance to check results.
+        // Large updates may use only half of the allowance. The other half is reserved for small
+        // updates such as check results.
         if (updated > 0 && updatedBytes + updated > heap.max / (updated > SMALL_BYTES ? 32 : 16)) {
             return true;
         }
@@ -154,7 +155,10 @@ public final class MemoryAdmissionControl implements Proposer {
         return false;
     }
 
-    /** Returns by how many bytes a command enlarges limited rows other than application data. */
+    /**
+     * Returns the number of bytes that a command adds to the rows of limited tables, excluding
+     * application data.
+     */
     private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()
                 .filter(change ->
@@ -181,7 +185,7 @@ public final class MemoryAdmissionControl implements Proposer {
                                 && size(after, table) > size(before, table));
     }
 
-    /** Returns by how many bytes a written row enlarges the application data. */
+    /** Returns the number of bytes that a written row adds to the application data. */
     private <R> long applicationGrowth(State before, Tx.Change<R> change) {
         R replaced = replaced(before, change);
         return applicationBytes(change)

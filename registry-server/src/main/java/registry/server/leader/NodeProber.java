@@ -59,7 +59,10 @@ final class NodeProber {
         return poll(node).isFailing();
     }
 
-    /** Returns whether all probes of the node have failed for longer than a restart takes. */
+    /**
+     * Returns whether the node's probes have been failing continuously for longer than a restart
+     * takes.
+     */
     boolean hasTimedOut(Node node) {
         Target target = poll(node);
         Duration timeout =

@@ -18,10 +18,12 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * A limit on the size of an instance's tags multiplied by the number of its checks. Checks share
- * the tags in memory, where {@link MemoryAdmissionControl} does not notice them, but each check
- * repeats them in snapshots and responses. An instance that already exceeds the limit is accepted
- * as long as it does not grow.
+ * A proposer that limits the total length of an instance's tags multiplied by its number of checks.
+ *
+ * <p>In memory, the checks of an instance share one copy of its tags, so {@link
+ * MemoryAdmissionControl} does not detect the cost. Snapshots and responses, however, repeat the
+ * tags in every check. An instance that already exceeds the limit can still be updated, as long as
+ * the update does not increase the total.
  */
 public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
     private static final long MAX_LENGTH = 1 << 20;

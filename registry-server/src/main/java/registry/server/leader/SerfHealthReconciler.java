@@ -61,12 +61,17 @@ public final class SerfHealthReconciler {
 
     private static final Duration PROBING_INTERVAL = Duration.ofMillis(250);
 
-    /** The period after an election in which a failure may result from a partition before it. */
+    /**
+     * The period after an election during which a failed or left member must be confirmed by a
+     * probe. The new leader's gossip records may be outdated if it was partitioned before the
+     * election.
+     */
     private static final Duration TERM_START_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * How long a node that a user registers with a serfHealth check, but without a node ID, is left
-     * alone. Such a node has no agent. Consul removes it within this time.
+     * The delay before the leader probes a new node that has a serfHealth check but no node ID.
+     * Such a node was registered by a user and has no agent. Consul removes such nodes within this
+     * time.
      */
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
@@ -228,9 +233,9 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Returns whether a node may be deregistered, which releases its name for another agent's
-     * token. Gossip can be forged, so a node that is bound to a token is deregistered only after a
-     * probe of its address has failed.
+     * Returns whether a node may be deregistered. Deregistration lets another agent's token claim
+     * the node's name, and gossip can be forged. A node that is bound to a token is therefore
+     * deregistered only after a probe of its address has failed.
      */
     private boolean mayDeregister(Node node) {
         return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
@@ -319,7 +324,8 @@ public final class SerfHealthReconciler {
         String bound = AclTables.boundTo(state, node);
         if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
             throw ApiException.rejected(
-                    "its node ID %s belongs to node %s, whose agent has another secret; if it was renamed, deregister that node",
+                    "node ID %s already belongs to node %s, which is bound to a different "
+                            + "agent's token; if the node was renamed, deregister the old name",
                     member.id(), node);
         }
     }

@@ -38,8 +38,8 @@ import registry.server.state.State;
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
 
     /**
-     * The internal parameter that makes an execution without results include the query definition,
-     * for {@link QueryFailover}.
+     * The internal parameter that {@link QueryFailover} sets. If the query finds no instance, the
+     * response then includes the query definition.
      */
     static final String FAILOVER = "_failover";
 
@@ -133,9 +133,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
      * Requires permission to create, change or delete a query.
      *
      * <p>A query without a name is private to its session, and Consul requires no permission for
-     * it. Here the permission to write that session is required and sufficient, so that the
-     * application that owns the session needs nothing else but an anonymous client cannot fill the
-     * store.
+     * it. This implementation requires either {@code session:write} for that session or {@code
+     * query:write}. The application that owns the session therefore needs no additional permission,
+     * but an anonymous client cannot fill the store.
      *
      * @param requestedName the name or ID by which the request refers to the query, for the error
      *     message
@@ -234,7 +234,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     /**
      * Returns the query, with its token redacted unless the caller has {@code acl:write}.
      *
-     * @param requestedName how the request names the query; a denial reveals nothing else
+     * @param requestedName the name or ID in the request, which is the only identifier that a
+     *     permission error reveals
      */
     private static PreparedQuery redacted(
             Authorizer caller, PreparedQuery query, String requestedName) {

@@ -138,9 +138,9 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Prepares a read. The regular expressions of a filter can take megabytes and tens of
-     * milliseconds to compile, so compiling a filter counts as expensive, and the result is not
-     * retained while the read waits.
+     * Plans a read. Planning a read with a filter counts as expensive, because the filter's regular
+     * expressions can take megabytes and tens of milliseconds to compile. The compiled filter is
+     * not retained while the read waits.
      */
     private ReadPlan plan(ServerRequest request) {
         if (!hasFilter(request)) {
@@ -302,7 +302,8 @@ public final class BlockingQueries implements AutoCloseable {
 
     /**
      * Returns whether the local state can serve the request. A restarted server has only its last
-     * snapshot, whose age is unknown, so even stale reads require one catch-up with a leader.
+     * snapshot, whose age is unknown. It therefore serves no reads, not even stale ones, until it
+     * has caught up with a leader once.
      */
     private boolean canServe(ServerRequest request) {
         boolean canServeStale =
@@ -354,7 +355,8 @@ public final class BlockingQueries implements AutoCloseable {
             this.throttle = throttle;
             this.request = request;
             this.readPlan = readPlan;
-            // Read the age first: a later age could describe a newer state.
+            // Read the age before the state, so that the response never appears fresher than it
+            // is.
             ageMillis =
                     request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
             state = store.current();

@@ -17,8 +17,8 @@ import registry.api.json.ConsulNamingStrategy;
 import registry.rpc.RequestLimits;
 
 /**
- * The limits on data that a new request stores. The check visits every field of a record by
- * reflection, so a new field or command is limited without further code.
+ * The size limits on the data that a request stores. The check visits every field of a record by
+ * reflection, so it covers new fields and commands automatically.
  *
  * <p>The limits never apply to log replay, snapshot restore, import or ACL replication. Operations
  * that only read or delete are exempt, so data that exceeds a limit can still be removed.
@@ -36,7 +36,10 @@ public final class FieldLimits {
     /** The limit for all tags of a service together. Every check of the service repeats them. */
     static final int MAX_TAGS_LENGTH = 128 << 10;
 
-    /** The limit for free-form JSON. It leaves room for the levels that a response adds. */
+    /**
+     * The maximum nesting depth of free-form JSON. It leaves room for the nesting that a response
+     * adds.
+     */
     static final int MAX_JSON_DEPTH = 32;
 
     private static final Set<String> LONG_FIELDS =

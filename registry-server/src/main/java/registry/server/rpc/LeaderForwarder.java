@@ -26,7 +26,7 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * The router on a server for the requests of its own process and of client agents.
+ * The request router of a server. It routes requests from this process and from client agents.
  *
  * <ul>
  *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they
@@ -40,8 +40,9 @@ public final class LeaderForwarder extends RetryingServerClient {
     private static final long CHECK_INTERVAL_MILLIS = 200;
 
     /**
-     * The number of consecutive checks that abort requests after a leader change. The later ones
-     * catch requests that were still being sent to the old leader during the first.
+     * The number of consecutive health checks that abort pending requests after a leader change.
+     * Repeating the abort catches requests that were still being sent to the old leader during the
+     * first check.
      */
     private static final int ABANDON_CHECKS = 3;
 
@@ -147,8 +148,8 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     /**
-     * Connects to every voter in advance. A firewall that starts to block new connections then
-     * leaves this server able to reach any future leader, and to relay requests for others.
+     * Connects to every voter in advance. If a firewall later blocks new connections, this server
+     * can still reach any future leader and relay requests for other servers.
      */
     private void connect(List<String> voters, String leader) {
         for (String voter : voters) {

@@ -62,8 +62,8 @@ public final class ServerRoute<E> implements RpcRoute {
         QueryOptions DEFAULT = new QueryOptions() {};
 
         /**
-         * Returns whether the request is known in advance to be cheap enough for an I/O thread.
-         * Otherwise, it runs there only if its last response was small.
+         * Returns whether the request is known in advance to be cheap enough to run on an I/O
+         * thread. Other requests run on an I/O thread only if their last response was small.
          */
         default boolean isCheap(ServerRequest request) {
             return false;

@@ -14,8 +14,8 @@ import registry.server.state.StateStore;
  * A response body that is generated from a state while the client reads it. At most half of the
  * CPUs generate such bodies, so that small requests are not starved.
  *
- * <p>A slow client retains the old state, including rows that have since been replaced or deleted.
- * When those rows exceed an eighth of the heap, the writing thread is interrupted.
+ * <p>A slow client keeps the old state in memory, including rows that have since been replaced or
+ * deleted. When those rows exceed an eighth of the heap, the writing thread is interrupted.
  */
 public final class ThrottledBody implements StreamingBody {
     private static final Semaphore CPU_PERMITS =

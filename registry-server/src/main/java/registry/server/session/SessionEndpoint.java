@@ -98,7 +98,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     /**
      * Decodes a session from a request body.
      *
-     * @param defaultNode the node to use if the body names none
+     * @param defaultNode the node to use if the body does not specify one
      */
     private static Session session(RequestBodyDecoder body, String defaultNode) {
         List<String> nodeChecks = nodeChecks(body, "NodeChecks");

@@ -81,8 +81,8 @@ public sealed interface SessionOp<R> extends Op<R> {
     }
 
     /**
-     * A command that invalidates those of the listed sessions whose deadline has passed, and
-     * returns their number.
+     * A command that invalidates each listed session whose deadline has passed. It returns the
+     * number of invalidated sessions.
      */
     record Expire(List<String> ids) implements SessionOp<Integer> {
         @Override

@@ -13,11 +13,11 @@ import registry.server.state.StateStore;
 /**
  * The leader's timers that decide when to propose the expiry of a session. Thread-safe.
  *
- * <p>The replicated deadline counts from the moment at which a renewal was proposed, but the client
- * counts from the response, which a slow disk can delay by longer than the TTL. The leader
- * therefore does not expire a session while a renewal is running, and restarts the session's timer
- * when the renewal returns. These timers are not replicated: they only postpone a proposal, and a
- * new leader restarts every TTL anyway.
+ * <p>The replicated deadline counts from the moment a renewal was proposed, but the client counts
+ * from the response. A slow disk can delay that response by more than the TTL. The leader therefore
+ * does not expire a session while a renewal is running, and restarts the session's timer when the
+ * renewal returns. These timers are not replicated: they only postpone a proposal, and a new leader
+ * restarts every TTL anyway.
  */
 public final class SessionTimers {
     /**

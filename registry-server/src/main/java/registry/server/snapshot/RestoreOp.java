@@ -30,10 +30,9 @@ public sealed interface RestoreOp extends Op<Boolean> {
             int next = last == null ? 0 : last.part() + 1;
             if (part > next) {
                 throw ApiException.rejected(
-                        "failed to restore: the upload timed out or was superseded by another "
-                                + "restore: part "
+                        "failed to restore snapshot: part "
                                 + next
-                                + " is missing");
+                                + " is missing because the upload timed out or another restore started; try again");
             }
             if (part == next) {
                 tx.put(RestoreTable.PARTS, new RestoreChunk(restore, part, bytes, tx.time()));
@@ -67,8 +66,8 @@ public sealed interface RestoreOp extends Op<Boolean> {
             int staged = tx.table(RestoreTable.PARTS).below(restore + "/").size();
             if (staged != parts) {
                 throw ApiException.rejected(
-                        "failed to restore: the upload timed out or was superseded by another "
-                                + "restore: only %d of %d parts are staged",
+                        "failed to restore snapshot: only %d of %d parts are available because "
+                                + "the upload timed out or another restore started; try again",
                         staged, parts);
             }
             InputStream archive = RestoreTable.archive(tx, restore);

@@ -32,7 +32,8 @@ public final class RestoreTable {
     private RestoreTable() {}
 
     /**
-     * Returns the ID of the restore that is abandoned at {@code time}, or null if there is none.
+     * Returns the ID of the staged restore if its upload has timed out by {@code time}, or null
+     * otherwise.
      */
     public static @Nullable String abandoned(StateView state, long time) {
         RestoreChunk last = last(state);

@@ -64,8 +64,7 @@ public final class RestoreUploader {
     }
 
     /**
-     * Deletes the staged chunks on a best-effort basis. Otherwise the leader deletes them after a
-     * timeout.
+     * Tries to delete the staged chunks. If that fails, the leader deletes them after a timeout.
      */
     private void abort() {
         try {

@@ -16,9 +16,9 @@ public interface Op<R> {
     R apply(Tx tx);
 
     /**
-     * Returns the feature level that this command needs for reasons that neither its declaration
-     * nor its annotated fields show, such as the content of a snapshot. The leader calls this
-     * before it proposes the command.
+     * Returns the feature level that this command needs in the given state. Override this if the
+     * level does not follow from the command's declaration and annotated fields, for example if it
+     * depends on the content of a snapshot. The leader calls this before it proposes the command.
      *
      * @throws registry.api.ApiException to reject the command
      */

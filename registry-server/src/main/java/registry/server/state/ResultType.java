@@ -34,7 +34,10 @@ public interface ResultType<R> {
         return false;
     }
 
-    /** Returns the replacement for a {@linkplain #isRolledBack rollback} that was too large. */
+    /**
+     * Returns the result to report for a {@linkplain #isRolledBack rollback} whose details were too
+     * large to store.
+     */
     default R rollbackWithoutDetails() {
         throw new UnsupportedOperationException(name() + " has no rollback result");
     }

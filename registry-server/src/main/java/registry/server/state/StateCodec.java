@@ -44,7 +44,8 @@ public final class StateCodec {
         out.writeLong(state.base());
         out.writeLong(state.index());
         out.writeLong(state.time());
-        // An empty table is omitted, so that older builds can read the snapshot until it is used.
+        // Empty tables are omitted, so that older builds can read the snapshot as long as newer
+        // tables have no rows.
         List<TableDef<?>> used =
                 tables.stream().filter(def -> !state.table(def).rows().isEmpty()).toList();
         out.writeInt(used.size());

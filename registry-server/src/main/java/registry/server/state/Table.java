@@ -233,8 +233,8 @@ public final class Table<R> {
     }
 
     /**
-     * Removes a row from a group, and the group with its last row so that empty groups do not
-     * accumulate.
+     * Removes a row from a group. A group that becomes empty is removed too, so that empty groups
+     * do not accumulate.
      */
     private static <R> PSortedMap<String, PSortedMap<String, R>> minus(
             PSortedMap<String, PSortedMap<String, R>> all, String group, String key) {

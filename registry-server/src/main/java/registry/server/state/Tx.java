@@ -94,8 +94,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Returns the wall clock of the leader that proposed the command, or null during an import. It
-     * can go backward, so use it only for display.
+     * Returns the wall clock of the leader that proposed the command, or null during an import or a
+     * dry run. It can go backward, so use it only for display.
      */
     public @Nullable Instant wallClock() {
         return wallClock;
@@ -202,9 +202,9 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Replaces every restorable table with the rows of a snapshot. The index of this command rises
-     * above every index of both states and is assigned to every scope, so all blocking queries wake
-     * and no index repeats or decreases.
+     * Replaces every restorable table with the rows of a snapshot. The index of this command is
+     * raised above every index of both states and assigned to every remaining scope. As a result,
+     * all blocking queries wake and no index repeats or decreases.
      *
      * @param other a state written by {@link StateCodec}
      * @throws IOException if the snapshot is invalid or needs a higher feature level than the state

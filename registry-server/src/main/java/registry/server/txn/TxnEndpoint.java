@@ -60,7 +60,9 @@ public record TxnEndpoint(
         if (!requested.writes()) {
             // Reads need no permission, so any client could otherwise append to the Raft log.
             throw ApiException.badRequest(
-                    "transaction has no write operations: send it as " + READ.name());
+                    "transaction has no write operations; read-only transactions must use "
+                            + "the RPC method "
+                            + READ.name());
         }
         TxnResult result = run(state, caller, requested, txn -> apply(state, caller, request, txn));
         return ApiResponse.json(request, result).withStatus(statusOf(result));

@@ -171,7 +171,7 @@ final class AclReplicatorTest {
                                 "the primary datacenter denied acl.tokens.replication: ACL not found"));
     }
 
-    /** In this situation Consul allows everything to the first request with any secret. */
+    /** In this situation, Consul grants all permissions to the first request with any secret. */
     @Test
     void resolvesTokensLocallyWhilePrimaryIsUnreachable() {
         createPolicy(primary, ROOT, "app", RULES);

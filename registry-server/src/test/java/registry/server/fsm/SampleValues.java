@@ -63,7 +63,8 @@ final class SampleValues {
             throw new IllegalArgumentException("add a sample value for " + type.getName());
         }
         Object[] values = new Object[components.length];
-        // Fields of later levels take no number, so that they leave earlier samples unchanged.
+        // Fields of later feature levels are not numbered, so adding one does not change the
+        // samples of earlier levels.
         int number = 0;
         for (int i = 0; i < values.length; i++) {
             SinceLevel since = components[i].getAnnotation(SinceLevel.class);

@@ -221,8 +221,8 @@ class SerfHealthReconcilerTest {
                     """
                             .formatted((Object[]) each.split(" ")));
         }
-        // One member has a new ID, and the other has the ID that belonged to a node with another
-        // name.
+        // One member has a new ID. The other has an ID that previously belonged to a node with a
+        // different name.
         String fresh = "11111111-2222-3333-4444-555555555599";
         test.members.put("n2", "10.0.0.9", 0, MembershipView.State.ALIVE, fresh);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));

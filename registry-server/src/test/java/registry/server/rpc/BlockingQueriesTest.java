@@ -93,7 +93,7 @@ class BlockingQueriesTest {
     }
 
     /**
-     * Buffering every response once let 400 concurrent transactions of 800 KB each exhaust a
+     * When every response was buffered, 400 concurrent transactions of 800 KB each exhausted a
      * server's heap.
      */
     @Test

@@ -114,7 +114,10 @@ public final class IdentityProbe {
         }
     }
 
-    /** Reads a probe, or returns null and consumes nothing if the connection is not one. */
+    /**
+     * Reads a probe request. Returns null without consuming any input if the stream does not start
+     * with one.
+     */
     static @Nullable Request read(InputStream stream) throws IOException {
         stream.mark(MAGIC.length);
         if (!Arrays.equals(stream.readNBytes(MAGIC.length), MAGIC)) {

@@ -228,7 +228,7 @@ class GossipSocketsTest {
         assertThat(plain.admitted).isEmpty();
     }
 
-    /** Replays everything that a member sent on a new connection. */
+    /** Opens a new connection and replays everything that a member sent earlier. */
     @Test
     void rejectsReplayedConnection() throws Exception {
         var host = new Host(keyring(KEY_ONE));

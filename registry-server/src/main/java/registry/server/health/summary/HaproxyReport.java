@@ -90,8 +90,8 @@ record HaproxyReport(
     }
 
     /**
-     * Returns the problem of an HAProxy whose registry-haproxy process has stopped reporting. The
-     * result is empty if the report is too old, or while the process may still be reconnecting.
+     * Returns the problem to report when a registry-haproxy process has stopped reporting. The
+     * result is empty if the last report is too old, or if the process may still be reconnecting.
      *
      * @param serfHealth the serfHealth check of the node, or null if the node has left
      * @param hostUnreachable whether the whole host, and not only its agent, is unreachable

@@ -69,8 +69,8 @@ final class HealthEvaluator {
     static final int DOWN_FAILURE_PERCENT = 90;
 
     /**
-     * The service of the servers. It is evaluated only on request, because {@link Servers} covers
-     * it.
+     * The service under which the servers are registered. It is evaluated only on request, because
+     * {@link Servers} already covers the servers' health.
      */
     private static final String CONSUL_SERVICE = "consul";
 
@@ -130,7 +130,10 @@ final class HealthEvaluator {
 
     private final Map<String, Finding> services = new TreeMap<>();
 
-    /** For each node, the services with an instance whose worst check is a check of the node. */
+    /**
+     * The services affected by each node: those with an instance whose problem is caused by a node
+     * check.
+     */
     private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
 
     /**
@@ -264,8 +267,8 @@ final class HealthEvaluator {
     }
 
     /**
-     * The effect of a check on the instances that it applies to. A later constant takes precedence
-     * because it explains the earlier ones: on an unreachable node, other check results are
+     * The effect of a check on the instances that it applies to, in increasing order of precedence.
+     * For example, an unreachable node takes precedence because it makes all other check results
      * irrelevant.
      */
     enum CheckSeverity {
@@ -355,7 +358,8 @@ final class HealthEvaluator {
                         : HealthMessages.failingRequests(name, health, failed);
         Instant since = problemStart(health, checksByInstance);
         int total = conditions.size();
-        // If only node checks affect the service, the problems of those nodes already name it.
+        // Suppress the service's problem if only node checks cause it, because the problems of
+        // those nodes already mention the service.
         boolean suppressed =
                 failed == null
                         && backups.isEmpty()
@@ -392,9 +396,9 @@ final class HealthEvaluator {
     }
 
     /**
-     * Returns when a service's problem started, or null if that is unknown. A service is down since
-     * its last instance became unusable, but degraded since its first instance became unhealthy.
-     * Further failures of the same instances do not change the result.
+     * Returns when a service's problem started, or null if that is unknown. For a service that is
+     * down, this is when its last instance became unusable. Otherwise it is when its first instance
+     * became unhealthy. Further failures of the same instances do not change the result.
      */
     private @Nullable Instant problemStart(
             HealthSummary.State health, List<List<HealthCheck>> checksByInstance) {
@@ -482,7 +486,10 @@ final class HealthEvaluator {
                 remediation(check));
     }
 
-    /** Returns the remediation for a check, or for its node if the check cannot run there. */
+    /**
+     * Returns the suggested action for a check, or for the check's node if that node is
+     * unreachable.
+     */
     private String remediation(HealthCheck check) {
         HealthCheck serfHealth = CatalogTable.check(state, check.node(), HealthCheck.SERF_HEALTH);
         return HealthMessages.remediation(
@@ -520,7 +527,8 @@ final class HealthEvaluator {
                         worst.since(),
                         0,
                         0,
-                        // The problem of the servers already names an unavailable server.
+                        // An unavailable server is already reported in the problem about the
+                        // servers.
                         affected.isEmpty() && servers.unavailable().containsKey(name),
                         List.of(cause)));
     }

@@ -42,13 +42,16 @@ import registry.server.state.StateStore;
 /**
  * Serves the health summary and logs its changes.
  *
- * <p>A background thread runs once a second on every server and records since when each voter has
- * been missing from gossip. On the leader, it also records when each problem first appeared and
- * logs changes of the headline. While there is no leader, it logs the reason once a minute.
+ * <p>A background thread runs once a second on every server and records when each voter went
+ * missing from gossip. On the leader, it also records when each problem first appeared and logs
+ * changes of the headline. While there is no leader, it logs the reason once a minute.
  */
 public final class HealthSummaryEndpoint implements AutoCloseable {
 
-    /** Returns the {@link HealthSummary}. The given {@code service} is included even if healthy. */
+    /**
+     * The internal route that returns the {@link HealthSummary}. The service in the {@code service}
+     * parameter is included even if it is healthy.
+     */
     public static final ServerRoute<HealthSummaryEndpoint> SUMMARY =
             ServerRoute.query("Health.Summary", HealthSummaryEndpoint::summary, "service");
 

@@ -125,7 +125,10 @@ final class MemberFindings {
         return problems;
     }
 
-    /** Returns the warnings of live and failed members. A last warning may explain the failure. */
+    /**
+     * Returns the warnings of live and failed members. Failed members are included because their
+     * last warning may explain the failure.
+     */
     private static List<Finding> warnings(List<Peer> members, Authorizer caller) {
         return members.stream()
                 .filter(each ->
