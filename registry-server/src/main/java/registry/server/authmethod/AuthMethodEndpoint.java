@@ -178,7 +178,10 @@ final class AuthMethodEndpoint {
         return server.requestProposer().propose(new AuthMethodOp.PutMethod(method));
     }
 
-    /** Explains an unsupported type or key source, which would otherwise be an unknown field. */
+    /**
+     * Rejects an unsupported type or key source with a specific error. Without this check, the
+     * request would fail with a generic unknown-field error.
+     */
     private static void rejectUnsupported(byte[] json) {
         RequestBodyDecoder.read(
                 json,
@@ -197,7 +200,10 @@ final class AuthMethodEndpoint {
                 });
     }
 
-    /** Proposes nothing for an unknown name, so that the feature level is not raised needlessly. */
+    /**
+     * Deletes an auth method. For an unknown name no command is proposed, because the command would
+     * raise the feature level unnecessarily.
+     */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");
         return AuthMethodTables.method(state, name) == null

@@ -80,9 +80,10 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
     /**
      * Creates the token of a verified login, and returns it as JSON.
      *
-     * <p>The accessor IDs of all tokens that were created with the same JWT start with the same
-     * {@link #JWT_PREFIX_LENGTH} characters. This limits the tokens of one JWT without a further
-     * table, so that replaying one JWT cannot use up the limit of the whole auth method.
+     * <p>The accessor IDs of all tokens created with the same JWT share their first {@link
+     * #JWT_PREFIX_LENGTH} characters. The tokens of one JWT can therefore be counted and limited
+     * without an additional table. This limit prevents a replayed JWT from exhausting the token
+     * limit of the whole auth method.
      *
      * @param lifetimeMillis 0 if the token does not expire
      * @param methodIndex the modify index of the auth method that verified the JWT

@@ -13,7 +13,10 @@ import registry.api.json.GoDuration;
 
 /** Validates auth methods before they are stored. It does not load the JWT library. */
 public final class AuthMethodValidator {
-    /** Only asymmetric algorithms, so that a public key can never serve as an HMAC secret. */
+    /**
+     * The supported algorithms. All are asymmetric, so that a public key cannot be misused as an
+     * HMAC secret.
+     */
     private static final List<String> ALGORITHMS =
             List.of(
                     "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384",

@@ -128,7 +128,8 @@ final class Bindings {
             case "role" -> roles.addAll(linksTo(AclTables.ROLES, name));
             case "policy" -> {
                 List<Link> links = linksTo(AclTables.POLICIES, name);
-                // Only a rule that names the management policy literally can grant it.
+                // A rule can grant the management policy only by naming it literally, not through
+                // a placeholder.
                 if (!name.equals(rule.bindName())) {
                     links.removeIf(link -> link.id().equals(AclTables.MANAGEMENT));
                 }
@@ -157,8 +158,8 @@ final class Bindings {
     }
 
     /**
-     * Replaces placeholders by claims in lowercase, as Consul does. Returns null if a claim is
-     * missing.
+     * Replaces each placeholder with the lowercase value of its claim, as Consul does. Returns null
+     * if a claim is missing.
      */
     private static @Nullable String interpolate(String template, Map<String, String> values) {
         var result = new StringBuilder();

@@ -34,15 +34,16 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 
 /**
- * The keys at the JWKS URL of an auth method. Thread-safe.
+ * A cache of the keys at an auth method's JWKS URL. Thread-safe.
  *
  * <ol>
- *   <li>A login that no cached key verifies fetches the keys again, so rotation needs no action.
+ *   <li>If no cached key verifies a JWT, the keys are fetched again, so key rotation needs no
+ *       operator action.
  *   <li>Keys older than {@link #REFRESH_INTERVAL} are fetched again, so a withdrawn key stops
  *       working. If that fails, they remain usable until they reach {@link #MAX_KEY_AGE}.
- *   <li>Unauthenticated clients trigger these fetches. Only one runs at a time, at least {@link
- *       #MIN_FETCH_INTERVAL} after the previous one, and its duration, its size and the number of
- *       logins that wait for it are limited.
+ *   <li>Fetches are limited, because unauthenticated clients can trigger them. Only one runs at a
+ *       time, at least {@link #MIN_FETCH_INTERVAL} after the previous one. The duration of a fetch,
+ *       the response size and the number of waiting logins are also bounded.
  * </ol>
  */
 final class JwksCache {
@@ -74,7 +75,8 @@ final class JwksCache {
     }
 
     /**
-     * Returns whether one of the keys that suit a header passes a test. May block.
+     * Returns whether {@code test} accepts any key that matches the JWS header. May block while it
+     * fetches the keys.
      *
      * @throws ApiException if no keys are available, or too many logins are waiting for them
      */

@@ -68,7 +68,8 @@ final class LoginHandler {
         // Fetching keys can take seconds, during which the binding rules may have changed.
         State current = server.store().current();
         AuthMethodOp.Login op = command(current, method, jwt, description);
-        // The retry of a login that took the last free slot must receive its stored result.
+        // Skip the limit check for the retry of an applied login. That login may have reached the
+        // limit itself, and its retry must still receive the stored result.
         if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(current, id)).isEmpty()) {
             op.requireAllowed(current);
         }
@@ -127,7 +128,10 @@ final class LoginHandler {
         return new AuthMethodOp.Login(token, ttl.toMillis(), method.modifyIndex());
     }
 
-    /** Returns a random UUID with the prefix that {@link AuthMethodOp.Login} counts tokens by. */
+    /**
+     * Returns a random UUID whose prefix is derived from the JWT's digest. {@link
+     * AuthMethodOp.Login} uses this prefix to count the tokens of one JWT.
+     */
     private static String accessorId(String jwtDigest) {
         String prefix = jwtDigest.substring(0, 8) + "-" + jwtDigest.substring(8, 12);
         return prefix

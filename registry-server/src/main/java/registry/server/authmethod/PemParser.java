@@ -21,7 +21,7 @@ import java.util.regex.Pattern;
 
 /** Parses the PEM-encoded keys and certificates in the configuration of an auth method. */
 final class PemParser {
-    /** The minimum of RFC 7518, section 3.3. */
+    /** The minimum RSA key size that RFC 7518, section 3.3, requires. */
     private static final int MIN_RSA_BITS = 2048;
 
     private static final Pattern PUBLIC_KEY =

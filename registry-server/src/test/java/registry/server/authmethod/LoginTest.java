@@ -536,7 +536,7 @@ final class LoginTest {
         test.nanos.addAndGet(duration.toNanos());
     }
 
-    /** Returns the current state, as a snapshot archive has it. */
+    /** Returns the current state, read from a snapshot archive. */
     private State state() {
         try {
             byte[] archive =

@@ -28,7 +28,11 @@ record TestIssuer(String keyId, KeyPair keys) {
         }
     }
 
-    /** Returns valid claims with changes, as alternating names and values. Null removes a claim. */
+    /**
+     * Returns a set of valid claims with the given overrides.
+     *
+     * @param changes alternating claim names and values; a null value removes the claim
+     */
     static Map<String, Object> claims(Object... changes) {
         long now = Instant.now().getEpochSecond();
         var claims =
