@@ -18,8 +18,9 @@ public final class IgnoredParams {
     public static final String PARAM = "_ignored";
 
     /**
-     * The form of every URL parameter of a write route. Other names are not reported. Together with
-     * the limit of 1,000 parameters in a URL, this bounds the size of the list.
+     * The pattern that all parameter names of write routes match. Names that do not match are not
+     * reported. A URL has at most 1,000 parameters, so this pattern also bounds the size of the
+     * list.
      */
     private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
 

@@ -37,8 +37,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The size up to which a request does not count toward the client's quota. The per-client
-     * connection limit already bounds the memory of such requests.
+     * The maximum size of a request that is exempt from the client's quota. The per-client
+     * connection limit already bounds the memory that such requests use.
      */
     private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
 
@@ -102,8 +102,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Returns the retriable error for a server that does not respond. Requests are forwarded only
-     * to the leader, so the message names it in that case.
+     * Returns the retriable error for an unresponsive server. If this client forwards requests, the
+     * server is the leader, and the message includes its address.
      */
     private ApiException unresponsiveError() {
         return forwards

@@ -19,8 +19,8 @@ final class RequestIdGenerator {
 
     /**
      * Returns the ID for a new write, which the caller must pass to {@link #end}. Returns null if
-     * the oldest pending write is {@link RequestId#WINDOW} numbers behind. A write without an ID is
-     * not retried after an unknown outcome.
+     * the new sequence number would be at least {@link RequestId#WINDOW} ahead of the oldest
+     * pending one. A write without an ID is not retried after an unknown outcome.
      */
     synchronized @Nullable RequestId begin() {
         long oldest = pendingNumbers.isEmpty() ? lastNumber + 1 : pendingNumbers.first();

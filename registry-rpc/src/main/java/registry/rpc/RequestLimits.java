@@ -15,15 +15,16 @@ public record RequestLimits(BodyLimits bodies) {
     public static final int MAX_TOKEN_LENGTH = 1024;
 
     /**
-     * The limit for the name in a path. It is much higher than the limits for new data, because
-     * imported data must remain readable and deletable. Consul does not accept longer URLs either.
+     * The maximum length of the key or name in a URL path. It is much higher than the limits for
+     * new data, so that imported data with long names can still be read and deleted. Consul limits
+     * URLs to about the same length.
      */
     static final int MAX_LOOKUP_LENGTH = 1 << 20;
 
     static final int MAX_PARAMETERS = 1024;
     static final int MAX_PARAMETERS_LENGTH = 128 << 10;
 
-    /** The limit for the method name and the client address, which the agent fills in. */
+    /** The maximum length of the RPC method name and of the client address. The agent sets both. */
     private static final int MAX_HEADER_LENGTH = 256;
 
     private static final int MAX_TXN_OPS = 128;
@@ -121,10 +122,11 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /**
-     * Checks a decoded transaction. The size of its JSON cannot be used, because the agent encodes
-     * the transaction again and adds defaults.
+     * Checks the limits of a decoded transaction. The size is computed from the keys and values
+     * rather than from the JSON, which grows when the agent re-encodes the transaction with default
+     * values.
      *
-     * @throws ApiException TOO_LARGE if a limit is exceeded
+     * @throws ApiException {@code TOO_LARGE} if a limit is exceeded
      */
     public void checkTxn(Txn txn) {
         checkTxnOps(txn.ops().size());

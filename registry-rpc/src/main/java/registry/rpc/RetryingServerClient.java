@@ -46,7 +46,8 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     public static final int LEADER_WAIT_TIMEOUT_MILLIS = 7_000;
 
     /**
-     * The bound on retry deadline resets for a write. {@link RemoteServer} enforces the write
+     * The time that a server is assumed to need for a write. It only determines when {@link
+     * RetryState} stops resetting the retry deadline; {@link RemoteServer} enforces the write
      * timeout.
      */
     private static final Duration MAX_WRITE_PROCESSING_TIME = Duration.ofSeconds(30);

@@ -33,7 +33,7 @@ public enum RouteFlag {
     /** The body may be too large for memory, so the handler streams it. */
     UPLOAD,
     /**
-     * The servers respond from the replicated state. A server first tries to respond on the thread
+     * The route is a read of the replicated state. A server first tries to serve it on the thread
      * that parsed the request headers, which saves a third of the CPU time.
      */
     READ,

@@ -102,7 +102,10 @@ final class Connections implements AutoCloseable {
                 protocol.id(), cluster.get(), protocol.self(), to, protocol.featureLevel());
     }
 
-    /** Returns whether a peer's handshake is for this node and, if required, for its cluster. */
+    /**
+     * Returns whether a peer's handshake is addressed to this node or to any node. For a
+     * cluster-scoped protocol, the cluster ID must match as well.
+     */
     boolean isForLocalNode(PeerHandshake handshake, Protocol protocol) {
         return matchesLocalCluster(handshake.cluster(), protocol)
                 && (handshake.to().isEmpty() || handshake.to().equals(protocol.self()));
@@ -112,7 +115,10 @@ final class Connections implements AutoCloseable {
         return !protocol.isClusterScoped() || peerCluster.equals(cluster.get());
     }
 
-    /** Returns whether this node has changed its cluster since the connection was opened. */
+    /**
+     * Returns whether the connection is cluster-scoped and this node's cluster ID has changed since
+     * it was opened.
+     */
     boolean isObsolete(PeerConnection connection) {
         return !matchesLocalCluster(connection.cluster(), connection.protocol());
     }
@@ -209,8 +215,8 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Records and logs a rejected handshake. Each reason is logged at most once per 30 seconds and
-     * address, because the dialing side retries indefinitely.
+     * Records and logs a rejected handshake. The dialing side retries indefinitely, so each
+     * combination of address and reason is logged at most once every 30 seconds.
      */
     void reportRejection(String event, Exception error, Socket socket) {
         rejectionReasons.put(socket.getInetAddress(), String.valueOf(error.getMessage()));
@@ -257,7 +263,8 @@ final class Connections implements AutoCloseable {
                 }
                 connection.tick(now, READ_TIMEOUT_NANOS);
             } catch (RuntimeException e) {
-                // A handler that fails must not stop the timer of the other connections.
+                // A failure in one handler must not stop the timer thread, which serves all
+                // connections.
                 LOG.error("connection handler failed: peer={}", connection.peer(), e);
             }
         }

@@ -321,10 +321,14 @@ public final class PeerConnection {
     }
 
     /**
-     * Sends a request and returns a future for the reply. The future fails with {@link
-     * TimeoutException} up to 100 ms after {@code timeoutMillis} has elapsed, with {@link
-     * RequestRejectedException} if the send queue is full or the peer rejects the request, and with
-     * the cause of the closure if the connection closes.
+     * Sends a request and returns a future for the reply. The future can fail with:
+     *
+     * <ul>
+     *   <li>{@link TimeoutException}, up to 100 ms after {@code timeoutMillis} has elapsed
+     *   <li>{@link RequestRejectedException}, if the send queue is full or the peer rejects the
+     *       request
+     *   <li>the exception that closed the connection
+     * </ul>
      *
      * @param waitMillis how long to wait for room in the send queue. Callers that must not block,
      *     such as Raft, timers and reader threads, pass 0.

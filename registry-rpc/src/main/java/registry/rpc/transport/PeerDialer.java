@@ -129,8 +129,8 @@ public final class PeerDialer implements AutoCloseable {
     }
 
     /**
-     * Reads the peer's handshake. A peer that rejects this agent closes the connection without a
-     * response, and so does a node other than the expected one.
+     * Reads the peer's handshake. The peer closes the connection without a response if it rejects
+     * this agent or is not the intended receiver.
      */
     private PeerHandshake readPeerHandshake(PeerStream stream, Socket socket) throws IOException {
         try {

@@ -43,8 +43,9 @@ record PeerStream(
     }
 
     /**
-     * Authenticates an incoming connection, whose first bytes show whether the peer uses TLS, a
-     * key, both or neither. {@link Admission} decides afterwards what the peer may do. Blocks.
+     * Authenticates an incoming connection, blocking until the handshakes complete. The first bytes
+     * show whether the peer uses TLS, a gossip key, both or neither. {@link Admission} decides
+     * afterwards what the peer may do.
      */
     static PeerStream accept(Socket socket, @Nullable TransportTls tls, Keyring keys)
             throws IOException {
@@ -81,7 +82,7 @@ record PeerStream(
         return session;
     }
 
-    /** Authenticates an outgoing connection. Blocks. */
+    /** Authenticates an outgoing connection, blocking until the handshakes complete. */
     static PeerStream dial(Socket socket, @Nullable TransportTls tls, Keyring keys)
             throws IOException {
         boolean usesTls = tls != null && tls.isUsedForOutgoing();
@@ -116,7 +117,8 @@ record PeerStream(
         try {
             session = handshake.run(new Handshake.Context(Admission.Port.RPC, binding), in, out);
         } catch (Handshake.NoCommonKeyException e) {
-            // A certificate may be sufficient, as between datacenters with different keys.
+            // The certificate alone may be sufficient, for example between datacenters with
+            // different gossip keys.
             session = null;
         }
         return new PeerStream(socket, tls, session == null ? null : session.key(), in, out);

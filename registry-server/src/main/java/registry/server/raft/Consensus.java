@@ -101,8 +101,8 @@ public interface Consensus extends AutoCloseable {
     }
 
     /**
-     * Runs an action during which this leader adds no voter or learner. Blocks until a running
-     * membership change has ended.
+     * Runs an action and prevents this leader from adding voters or learners until it returns.
+     * First waits for any membership change in progress to finish.
      */
     default void withoutNewMembers(Runnable action) {
         action.run();

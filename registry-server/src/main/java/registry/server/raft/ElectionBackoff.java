@@ -7,9 +7,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  * and frequent leader changes suggest that the servers are slow rather than down. With a fixed
  * timeout, their elections could interrupt each other indefinitely.
  *
- * <p>A failed election, or a new term within 30 seconds of the previous one, doubles the timeout,
- * up to a factor of 16. A late timer raises the factor to at least 2. Every five seconds without
- * such an event halve the factor.
+ * <p>The timeout is multiplied by a factor between 1 and 16. The factor doubles after a failed
+ * election, and when a term starts within 30 seconds of the previous one. A late timer raises it to
+ * at least 2. It is halved after every five seconds without any of these events.
  *
  * <p>All timestamps are {@link System#nanoTime} values. This class is thread-safe.
  */
@@ -23,7 +23,10 @@ final class ElectionBackoff {
      */
     private static final long REPEATED_ELECTION_WINDOW_NANOS = 30_000_000_000L;
 
-    /** The timer delay that is tolerated, given the minimum election timeout of 300 ms. */
+    /**
+     * The delay above which a timer counts as late. It is below the minimum election timeout of 300
+     * ms.
+     */
     private static final long TIMER_DELAY_THRESHOLD_NANOS = 200_000_000;
 
     @GuardedBy("this")
@@ -50,7 +53,9 @@ final class ElectionBackoff {
     /** Records an election that ended without a leader. */
     synchronized void onElectionFailed(long now) {
         backOff(currentDoublings(now) + 1, now);
-        hasPreviousTerm = false; // The next term only repeats this election.
+        hasPreviousTerm =
+                false; // The next term retries this election, so it must not cause a second
+                       // backoff.
     }
 
     /** Records that a timer fired {@code delayNanos} after its scheduled time. */

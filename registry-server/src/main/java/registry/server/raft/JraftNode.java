@@ -186,8 +186,9 @@ public final class JraftNode implements AutoCloseable {
      * there is room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command) {
-        // A new leader that is still applying earlier terms has validated the command against an
-        // outdated state, and its followers could apply the command long before the leader does.
+        // Reject the command if this leader is still applying entries of earlier terms. The
+        // command was validated against an outdated state, and followers could apply it long
+        // before the leader does.
         if (closed || !hasAppliedEarlierTerms() || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
@@ -339,7 +340,10 @@ public final class JraftNode implements AutoCloseable {
         return indexOrApplied(node::getLastAppliedLogIndex);
     }
 
-    /** Returns an index from JRaft, or that of the last applied command if it is unavailable. */
+    /**
+     * Returns an index from JRaft. If JRaft is stalled or stopped, returns the index of the last
+     * applied command instead.
+     */
     private long indexOrApplied(Supplier<Long> index) {
         return node.query(index, fsm.appliedIndex());
     }

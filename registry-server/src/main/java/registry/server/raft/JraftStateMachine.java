@@ -75,9 +75,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns whether this server is the only voter. The value changes when a membership change is
-     * committed in its joint configuration. Until then, no other server can be elected without this
-     * server's vote.
+     * Returns whether this server is the only voter. When a voter is added, the value becomes false
+     * once the joint configuration is committed. Until then, no other server can be elected without
+     * this server's vote.
      */
     boolean isSoleVoter() {
         return soleVoter;

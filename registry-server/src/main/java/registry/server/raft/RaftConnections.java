@@ -48,8 +48,8 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * The transport for the Raft messages of one server. Each peer has an outgoing connection for this
- * server's requests and an incoming connection for its own requests.
+ * The transport for the Raft messages of one server. There are two connections per peer: an
+ * outgoing one for this server's requests, and an incoming one for the peer's requests.
  *
  * <p>JRaft sends requests while holding its node lock, so sending never blocks. A request fails
  * immediately if the connection is not open. This class is thread-safe.
@@ -178,7 +178,10 @@ final class RaftConnections implements AutoCloseable {
         onLeaderMessage = listener;
     }
 
-    /** Rejects incoming requests while JRaft is blocked. Each would otherwise occupy a thread. */
+    /**
+     * Sets the condition under which incoming requests are rejected. While JRaft is blocked, each
+     * accepted request would occupy a thread.
+     */
     void rejectRequestsWhile(BooleanSupplier isBlocked) {
         isRaftBlocked = isBlocked;
     }
@@ -188,7 +191,10 @@ final class RaftConnections implements AutoCloseable {
         return Math.max(0, Utils.monotonicMs() - lastResponseMillis(raftId));
     }
 
-    /** Returns false if the peer has not responded, so that the time since then is arbitrary. */
+    /**
+     * Returns whether a peer has responded to this leader. If it has not, the result of {@link
+     * #millisSinceLastContact} is meaningless.
+     */
     boolean hasResponded(String raftId) {
         return lastResponseMillis(raftId) != 0;
     }

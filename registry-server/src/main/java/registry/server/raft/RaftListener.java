@@ -11,8 +11,8 @@ public interface RaftListener {
     default void committed(long nanos) {}
 
     /**
-     * Reports that the leader checked its quorum, which last responded {@code millis} milliseconds
-     * ago. Not called on a sole voter.
+     * Reports a quorum check by the leader. {@code millis} is the time since a quorum last
+     * responded. Not called on a sole voter.
      */
     default void quorumChecked(long millis) {}
 

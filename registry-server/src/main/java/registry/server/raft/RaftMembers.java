@@ -28,8 +28,8 @@ import registry.server.raft.Consensus.FollowerProgress;
 import registry.server.raft.Consensus.Peer;
 
 /**
- * Access to the Raft configuration as this server sees it, including the membership changes that
- * the leader can make.
+ * A view of the Raft configuration on this server, with methods for the leader to change the
+ * membership.
  */
 public record RaftMembers(
         ServerConfig config,
@@ -221,7 +221,8 @@ public record RaftMembers(
     /**
      * Returns whether JRaft's quorum check may run now. That check makes the leader step down after
      * a single election timeout without a quorum. It is therefore allowed only if it will pass, or
-     * if the quorum has been unresponsive for {@link #STEP_DOWN_TIMEOUT_FACTOR} timeouts.
+     * if the quorum has been unresponsive for {@link #STEP_DOWN_TIMEOUT_FACTOR} election timeouts,
+     * including backoff.
      */
     boolean shouldCheckQuorum() {
         long[] lastContactMillis;

@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
  * A JRaft node whose status can be read while its disk hangs.
  *
  * <p>JRaft holds the node's write lock while it syncs a new term or vote, and its getters wait for
- * that lock. Every request looks up the leader, so a server with a hung disk could otherwise not
- * even forward the results of its own health checks after an election.
+ * that lock. Every request calls a getter to look up the leader. Without a lock timeout, an
+ * election would therefore block all requests on a server with a hung disk, including the updates
+ * of its own health checks.
  */
 final class RaftNode extends NodeImpl {
     private static final long LOCK_TIMEOUT_MILLIS = 1_000;
@@ -45,12 +46,18 @@ final class RaftNode extends NodeImpl {
         }
     }
 
-    /** Returns whether the lock has been held for a long time and is still not available. */
+    /**
+     * Returns whether an attempt to take the node lock has timed out and the lock is still
+     * unavailable.
+     */
     boolean isStalled() {
         return stalled && query(() -> false, true);
     }
 
-    /** Returns the configuration. While this node is stalled, it is the last one that was read. */
+    /**
+     * Returns the current Raft configuration, or the last one that was read if this node is stalled
+     * or stopped.
+     */
     Configuration knownConfiguration() {
         Configuration current = this.<@Nullable Configuration>query(this::getCurrentConf, null);
         if (current == null) {

@@ -154,8 +154,8 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the Raft IDs of the initial voters in this server's bootstrap vote, or an empty list
-     * if it has not bootstrapped its current cluster.
+     * Returns the Raft IDs of the initial voters with which this server voted to bootstrap its
+     * current cluster, or an empty list if it did not take part in the bootstrap.
      */
     public List<String> initialVoters() {
         return initialVoters;

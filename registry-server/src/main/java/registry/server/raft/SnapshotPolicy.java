@@ -17,7 +17,10 @@ final class SnapshotPolicy {
      */
     private static final long MIN_EARLY_SNAPSHOT_LOG_BYTES = 1 << 20;
 
-    /** The snapshot size from which early snapshots are no longer taken. */
+    /**
+     * The size limit for early snapshots. None is taken if the last snapshot was at least this
+     * large.
+     */
     private static final long SMALL_STATE_BYTES = 16 << 20;
 
     private final long snapshotBytes;
@@ -94,8 +97,9 @@ final class SnapshotPolicy {
     }
 
     /**
-     * Records that the requested snapshot has finished or was skipped. Unless it succeeded, the
-     * threshold is not checked again until the next command or idle check.
+     * Records that the requested snapshot has finished or was skipped. After a successful snapshot,
+     * immediately requests another one if it is already due. Otherwise the next check happens in
+     * {@link #requestIfDue} or {@link #requestIfIdle}.
      */
     void onSnapshotFinished(boolean succeeded) {
         requested.set(false);

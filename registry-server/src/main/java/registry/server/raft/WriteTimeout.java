@@ -11,20 +11,23 @@ import registry.api.ApiException;
 import registry.api.json.GoDuration;
 
 /**
- * Limits how long writes wait for the Raft log.
+ * A timeout for writes that wait for the Raft log. This class is thread-safe.
  *
  * <p>A timed wait on a virtual thread schedules and cancels a timer, which costs about a tenth of
  * the CPU time of a small write. Instead, one thread checks all deadlines periodically while any
  * write is pending. That thread uses neither Raft's locks nor the disk, so timeouts also fire when
- * Raft's own threads are blocked, for example by a stalled disk during a voter change. Thread-safe.
+ * Raft's own threads are blocked, for example by a stalled disk during a voter change.
  */
 public final class WriteTimeout {
-    /** A timeout fires late by at most this fraction of its duration. */
+    /**
+     * The number of deadline checks per timeout period. A timeout can fire up to one check interval
+     * late.
+     */
     private static final int CHECKS_PER_TIMEOUT = 30;
 
     private final Duration timeout;
 
-    /** The deadlines of the pending writes, by {@link System#nanoTime}. */
+    /** The deadlines of the pending writes, as {@link System#nanoTime} values. */
     private final Map<CompletableFuture<?>, Long> deadlines = new ConcurrentHashMap<>();
 
     private final AtomicBoolean checking = new AtomicBoolean();
@@ -37,7 +40,8 @@ public final class WriteTimeout {
      * Waits for the result of a proposal. A timeout leaves the proposal itself pending, because it
      * still occupies the Raft queue and may be applied later.
      *
-     * @throws ExecutionException if the proposal fails or, with an unknown outcome, times out
+     * @throws ExecutionException if the proposal fails or times out. After a timeout, the cause is
+     *     an {@link ApiException} of kind {@code UNKNOWN}.
      */
     public <T> T await(CompletableFuture<T> proposal)
             throws ExecutionException, InterruptedException {
