@@ -5,8 +5,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The declaration of an operation that servers offer: everything that an agent needs in order to
- * send a {@link ServerRequest} for it.
+ * The declaration of a server operation. It contains everything that an agent needs to send a
+ * {@link ServerRequest} for that operation.
  *
  * <p>The server's endpoint classes declare their routes as constants, such as {@code
  * KvEndpoint.GET}. There is one instance per route, so routes are compared by identity.
@@ -36,8 +36,8 @@ public interface RpcRoute {
         LEADER_QUERY,
 
         /**
-         * Changes the state on the leader. Carries a request ID, so that a retry is applied at most
-         * once.
+         * Changes the state on the leader. A write is applied at most once, because it is retried
+         * after an unknown outcome only if it has a request ID.
          */
         WRITE
     }
@@ -93,8 +93,8 @@ public interface RpcRoute {
     }
 
     /**
-     * A route that a peer has named but that this version does not declare. A server forwards such
-     * a request as usual, because the leader may run a newer version.
+     * A route that a peer requests but that this version does not declare. A server forwards such a
+     * request as usual, because the leader may run a newer version.
      */
     record Unknown(String name, Kind kind) implements RpcRoute {
         @Override

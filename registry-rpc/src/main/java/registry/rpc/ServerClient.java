@@ -131,8 +131,8 @@ public interface ServerClient {
     }
 
     /**
-     * Fails the blocking queries that are waiting for the state in this process with NO_LEADER, so
-     * that they are retried on another server. Meaningful only on a server.
+     * Fails the blocking queries that are waiting in this process with {@code NO_LEADER}, so that
+     * they are retried on another server. Meaningful only on a server.
      */
     default void abandonBlockedReads() {}
 
@@ -147,8 +147,8 @@ public interface ServerClient {
     }
 
     /**
-     * Returns the reason why this agent does not use the responding servers, together with the
-     * remedy, or empty if there is no such problem.
+     * Returns a message that explains why this agent does not use the servers that respond, and how
+     * to fix that. Returns empty if there is no such problem.
      */
     default Optional<String> clusterProblem() {
         return Optional.empty();

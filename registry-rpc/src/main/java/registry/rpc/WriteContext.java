@@ -41,7 +41,10 @@ public final class WriteContext {
                 : Optional.empty();
     }
 
-    /** Returns the position of the next command within the current write, starting at 0. */
+    /**
+     * Returns the position of the next command within the current write, starting at 0, and
+     * advances the position.
+     */
     public static int nextPart() {
         return CURRENT.get().parts++;
     }

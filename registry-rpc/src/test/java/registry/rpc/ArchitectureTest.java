@@ -15,7 +15,7 @@ class ArchitectureTest {
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.rpc.(**)").should().beFreeOfCycles();
 
-    /** The root package builds requests and retries on top of the others. */
+    /** The root package contains requests and retries, and builds on the subpackages. */
     @ArchTest
     static final ArchRule subpackagesDoNotDependOnTheRoot =
             noClasses()

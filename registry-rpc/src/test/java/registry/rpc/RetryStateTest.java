@@ -99,8 +99,8 @@ class RetryStateTest {
     }
 
     /**
-     * A forwarding server may have no leader wait left, and would otherwise report the unknown
-     * outcome without a retry.
+     * A forwarding server may have used up its leader wait timeout. Without a minimum retry time,
+     * it would report the unknown outcome without retrying.
      */
     @Test
     void retriesUnknownOutcomeForAtLeastTwoSeconds() {

@@ -98,7 +98,10 @@ public final class CompiledPolicy {
         return rulesFor(permission.resource()).of(permission.name());
     }
 
-    /** Returns whether a permission is allowed for all names that start with its name. */
+    /**
+     * Returns whether a permission is allowed for all names that start with {@code
+     * permission.name()}.
+     */
     public boolean allowsPrefix(Permission permission) {
         return rulesFor(permission.resource())
                         .underPrefix(permission.name())
@@ -115,8 +118,8 @@ public final class CompiledPolicy {
     }
 
     /**
-     * Returns whether the rules grant a permission for at least one name that starts with its name.
-     * Does not record a denial.
+     * Returns whether the rules grant a permission for at least one name that starts with {@code
+     * permission.name()}. Does not record a denial.
      */
     public boolean grantsAnyWithPrefix(Permission permission) {
         return rulesFor(permission.resource())

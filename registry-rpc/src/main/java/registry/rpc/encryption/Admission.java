@@ -95,8 +95,7 @@ public record Admission(
     }
 
     /**
-     * Returns the highest role of a peer that has no certificate. Such a peer chooses whether it
-     * uses TLS.
+     * Returns the highest role that a peer without a certificate can obtain, with or without TLS.
      */
     public Role roleWithoutCertificate(Port port, boolean key) {
         Role plain = decide(port, new Credentials(key, Tls.NOT_USED));

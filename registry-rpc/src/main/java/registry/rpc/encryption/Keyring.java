@@ -30,7 +30,10 @@ public final class Keyring {
     private final List<Consumer<GossipKey>> onRemoval = new CopyOnWriteArrayList<>();
     private volatile List<GossipKey> keys;
 
-    /** Whether the keyring file holds only a configured key that no other member has accepted. */
+    /**
+     * Whether the keyring file contains only the configured key, and this node has not yet joined
+     * other members with it.
+     */
     private volatile boolean provisional;
 
     /**

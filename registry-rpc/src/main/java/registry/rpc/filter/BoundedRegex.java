@@ -79,7 +79,10 @@ public final class BoundedRegex {
         return Pattern.compile(regex);
     }
 
-    /** Returns the estimated number of instructions; 0 if {@link #compile} rejects the size. */
+    /**
+     * Returns the estimated number of instructions, or 0 if the expression is too large for {@link
+     * #compile}.
+     */
     static long size(String regex) {
         var scanned = new BoundedRegex(regex);
         return scanned.isTooLarge() ? 0 : scanned.size;

@@ -41,9 +41,10 @@ public record ServerIdentity(
     }
 
     /**
-     * Returns whether this server, a member of the supposedly replaced cluster, shows that the
-     * recovery ran on a copy of a disk. That is the case if the recovered server is this one, or is
-     * no longer a member of a working cluster.
+     * Returns whether this server's state shows that a recovery ran on a copy of a disk. This
+     * server must belong to the cluster that is claimed to be replaced. The claim is disproved if
+     * this server has the recovered server's Raft ID, or if it knows a leader and that Raft ID is
+     * not among its peers.
      */
     public boolean disproves(Predecessor claim) {
         return raftId().equals(claim.raftId()) || hasLeader && !raftPeers.contains(claim.raftId());

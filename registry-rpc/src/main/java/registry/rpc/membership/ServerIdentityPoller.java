@@ -28,7 +28,7 @@ import registry.rpc.transport.Transport;
  * sending it any other request. This class is thread-safe.
  */
 public final class ServerIdentityPoller implements AutoCloseable {
-    /** The maximum number of addresses that gossip can make an agent connect to. */
+    /** The maximum number of server addresses that are taken from gossip. */
     private static final int MAX_ADDRESSES = 64;
 
     private static final byte PROTOCOL_ID = 4;
@@ -46,10 +46,10 @@ public final class ServerIdentityPoller implements AutoCloseable {
     private final Map<String, Target> targets = new ConcurrentHashMap<>();
 
     /**
-     * The latest response of a server whose connection is still open. The transport closes a
-     * connection that leaves a request unanswered for five seconds.
+     * The latest response of a server whose connection is still open. The transport closes the
+     * connection if nothing is received for five seconds after a request.
      *
-     * @param requestedAt when the request was sent, by {@link System#nanoTime}
+     * @param requestedAt the {@link System#nanoTime} at which the request was sent
      */
     public record Response(ServerIdentity server, long requestedAt) {}
 

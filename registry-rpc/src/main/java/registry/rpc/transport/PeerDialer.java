@@ -143,7 +143,8 @@ public final class PeerDialer implements AutoCloseable {
                                 ? "the peer closed the connection during the handshake; if it sets "
                                         + "encrypt, configure the same key; if it sets verify_incoming, configure"
                                         + " ca_file and verify_outgoing"
-                                : "the peer closed the connection after the TLS handshake; see its log, and check that both have the same encrypt key"
+                                : "the peer closed the connection after the TLS handshake; check its log "
+                                        + "and verify that both nodes use the same encrypt key"
                                         + (lacksCertificate
                                                 ? "; servers need cert_file and key_file"
                                                 : ""));

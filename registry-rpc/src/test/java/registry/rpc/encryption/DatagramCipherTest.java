@@ -36,7 +36,10 @@ class DatagramCipherTest {
         }
     }
 
-    /** Otherwise an attacker could keep a dead member alive by replaying its old heartbeats. */
+    /**
+     * Without replay protection, an attacker could keep a dead member alive by resending its old
+     * heartbeats.
+     */
     @Test
     void rejectsDatagramOutsideReplayWindow() throws IOException {
         var sender = new DatagramCipher(keyring(ONE));

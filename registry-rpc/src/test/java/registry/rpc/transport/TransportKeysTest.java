@@ -205,7 +205,9 @@ class TransportKeysTest {
         }
     }
 
-    /** Port scanners do this, as do agents whose handshake has timed out. */
+    /**
+     * Port scanners disconnect during the handshake, as do agents whose handshake has timed out.
+     */
     @Test
     void closeBeforeHandshakeIsNotReportedAsRejection() throws Exception {
         try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -421,7 +421,9 @@ class TransportTest {
     @Test
     void keepsConnectionsAfterLocalProcessPause() throws Exception {
         PeerConnection peerConnection = awaitConnection(dial("server"));
-        await().until(() -> server.connections().count() == 1); // The server may register it later.
+        await().until(() ->
+                server.connections().count()
+                        == 1); // The server may not have registered the connection yet.
         long now = System.nanoTime();
         server.connections().tick(now, now + SECONDS.toNanos(60));
         assertThat(server.connections().count()).isOne();
@@ -431,7 +433,9 @@ class TransportTest {
     @Test
     void closesConnectionAfterReadTimeout() throws Exception {
         PeerConnection peerConnection = awaitConnection(dial("server"));
-        await().until(() -> server.connections().count() == 1); // The server may register it later.
+        await().until(() ->
+                server.connections().count()
+                        == 1); // The server may not have registered the connection yet.
         long now = System.nanoTime();
         server.connections().tick(now + SECONDS.toNanos(60), now + SECONDS.toNanos(60) + 1);
         await().atMost(5, SECONDS).until(() -> !peerConnection.isOpen());

@@ -30,7 +30,10 @@ import registry.server.state.StateStore;
 public final class AutopilotHealthMonitor {
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
-    /** The last contact of a server that has not responded to this leader. */
+    /**
+     * The {@code LastContact} value that is reported for a server that has not responded to this
+     * leader.
+     */
     private static final Duration UNKNOWN_CONTACT = Duration.ofNanos(-1);
 
     private static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");

@@ -304,9 +304,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns the cluster that all join addresses belong to, so that other clusters in gossip do
-     * not prevent this server from joining. Returns empty if there is no such cluster or this
-     * server has cast a bootstrap vote.
+     * Returns the cluster of the live members at the join addresses, so that other clusters in
+     * gossip do not prevent this server from joining. Returns empty if those members do not
+     * advertise exactly one cluster, or if this server has cast a bootstrap vote.
      */
     private Optional<String> clusterAtJoinAddresses() {
         Set<String> joinTargets = members.joinTargets();
@@ -409,7 +409,10 @@ public final class ClusterConsensus implements Consensus {
         }
     }
 
-    /** Copies the predecessors to a server that joined after the recovery. */
+    /**
+     * Copies the list of predecessors from another server of this cluster if that server's list is
+     * longer. This happens when this server joined after the recovery.
+     */
     private void learnPredecessors() {
         for (ServerIdentity server : responding()) {
             if (server.clusterId().equals(storage.clusterId())

@@ -75,7 +75,8 @@ final class ServerDirectory {
         Set<String> addresses =
                 new HashSet<>(ServerIdentityPoller.proposedAddresses(members).keySet());
         storedAddresses.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
-        // If this server runs on a copy of a disk, the original is not in the member table.
+        // Also poll a server that has this node's name or ID, because it is not in the member
+        // list. It may be the original from which this server's disk was copied.
         members.conflictingMember()
                 .filter(MembershipView.Peer::server)
                 .ifPresent(rival ->
@@ -85,8 +86,8 @@ final class ServerDirectory {
     }
 
     /**
-     * Records the identities of the servers that are responding. A server keeps its address while
-     * it responds there, even if a copy of its disk responds elsewhere.
+     * Records the identities of the responding servers. As long as a server responds at its known
+     * address, that address is kept, even if a copy of its disk responds at another address.
      */
     void update(List<ServerIdentity> responding) {
         List<ServerIdentity> eligible =
@@ -114,14 +115,17 @@ final class ServerDirectory {
         }
     }
 
-    /** Returns whether the server with this Raft ID has ever responded on the RPC port. */
+    /**
+     * Returns whether the server with this Raft ID has responded on the RPC port since this process
+     * started.
+     */
     boolean isVerified(String raftId) {
         return verified.containsKey(raftId);
     }
 
     /**
-     * Returns the metadata of the given servers by node ID, omitting servers that have never
-     * responded.
+     * Returns the metadata of the given servers by node ID, omitting servers that have not
+     * responded since this process started.
      */
     Map<String, Map<String, String>> reportedFacts(List<Peer> peers) {
         Map<String, Map<String, String>> facts = new HashMap<>();

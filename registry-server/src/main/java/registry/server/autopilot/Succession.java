@@ -21,25 +21,26 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
 /**
  * Decides whether this server's cluster has been replaced by a recovery with {@code peers.json}.
  *
- * <p>A recovered server claims that its new cluster succeeds the old one. The claim is evaluated as
+ * <p>A recovered server claims that its new cluster replaces the old one. The claim is evaluated as
  * follows:
  *
  * <ol>
  *   <li>If a server of this cluster {@linkplain ServerIdentity#disproves disproves} the claim after
  *       it was first seen, the recovery ran on a copy of a disk. The claiming cluster is then
  *       ignored permanently.
- *   <li>If the claim comes from the address that the recovered server had in this cluster, that
- *       server cannot still be running there, and the claim is accepted immediately.
- *   <li>Otherwise the claim is accepted after it has stood for {@link #CLAIM_TIMEOUT}.
+ *   <li>If the claim comes from the address that the recovered server had in this cluster, the
+ *       original cannot still be running there, and the claim is accepted immediately.
+ *   <li>Otherwise the claim is accepted if it is not disproved within {@link #CLAIM_TIMEOUT}.
  * </ol>
  *
- * <p>Gossip does not list a copy that has the original's name, so the old cluster never sees its
- * claim. Such a copy meets the original in the name conflict and withdraws the claim itself.
+ * <p>A copy that has the same node name as the original is not listed in gossip, so the old cluster
+ * never sees its claim. Instead, the copy discovers the original through the name conflict and
+ * withdraws the claim itself.
  *
- * <p>Not thread-safe.
+ * <p>This class is not thread-safe.
  */
 final class Succession {
-    /** The time that the recovered server has to show that it is still a member of this cluster. */
+    /** The time to wait for a claim to be disproved before it is accepted. */
     static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(15);
 
     /** The file that prevents a replaced server from starting, relative to the data directory. */
@@ -110,7 +111,10 @@ final class Succession {
         return Optional.empty();
     }
 
-    /** Withdraws this cluster's claim if the other server is the one that it was recovered from. */
+    /**
+     * Withdraws this cluster's claim if the other server is the original whose disk was copied for
+     * the recovery.
+     */
     private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
         if (self.claimOn(other.clusterId())
                 .filter(claim -> claim.raftId().equals(other.raftId()))

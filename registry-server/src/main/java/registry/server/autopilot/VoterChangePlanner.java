@@ -151,9 +151,9 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns the changes that promote a learner and remove a dead voter, if there is one. The
-     * promotion comes first, so that the cluster is no more dependent on the dead voter in between
-     * than it was before.
+     * Returns the changes that promote a learner and then remove a dead voter, if there is one and
+     * {@code min_quorum} allows it. The promotion comes first, so that the failure tolerance does
+     * not drop between the two changes.
      */
     private List<MemberChange> promote(String learner, List<String> dead) {
         List<MemberChange> changes = new ArrayList<>();

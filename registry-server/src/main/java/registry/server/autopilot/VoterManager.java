@@ -62,8 +62,9 @@ final class VoterManager {
     private final IntSupplier requiredFeatureLevel;
 
     /**
-     * Held while members change and while the feature level is raised. Otherwise an older server
-     * could become a voter between the check of all levels and the raise.
+     * The lock that is held while Autopilot changes the membership and while the feature level is
+     * raised. Without it, an older server could become a voter after the levels were checked but
+     * before the level is raised.
      */
     private final ReentrantLock membershipLock = new ReentrantLock();
 
@@ -143,11 +144,11 @@ final class VoterManager {
     }
 
     /**
-     * Transfers leadership away from a stalled disk. The followers can commit without the leader's
-     * disk, but only until its write queue is full.
+     * Transfers leadership if this server's disk is stalled. The followers can commit without the
+     * leader's disk, but only until the leader's write queue is full.
      *
      * <p>This server cannot vote while its disk is stalled, so the voters with a working disk must
-     * be a quorum. Otherwise it remains the leader and continues to serve reads.
+     * form a quorum. Otherwise this server remains the leader and continues to serve reads.
      *
      * @return whether a transfer has started
      */

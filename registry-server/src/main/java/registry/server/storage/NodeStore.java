@@ -232,8 +232,8 @@ public class NodeStore implements AutoCloseable {
     private ColumnFamilyOptions familyOptions(long memtableBytes) {
         return new ColumnFamilyOptions()
                 .setWriteBufferSize(memtableBytes)
-                // Compression is not worthwhile, because log entries are deleted after the next
-                // snapshots. Using the same setting on all levels also lets RocksDB move
+                // Compression is not worthwhile, because log entries are deleted once snapshots
+                // cover them. Using the same setting on all levels also lets RocksDB move
                 // non-overlapping files down without rewriting them.
                 .setCompressionType(CompressionType.NO_COMPRESSION)
                 .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache));

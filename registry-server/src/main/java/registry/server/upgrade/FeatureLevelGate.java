@@ -18,28 +18,29 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * Keeps a command out of the Raft log until every server can apply it.
+ * A proposer that keeps a command out of the Raft log until every server can apply it.
  *
- * <p>A command at or below the level that the state already requires passes without any check. For
- * the first command of a higher level, the leader takes these steps:
+ * <p>A command passes without any check if the state already requires its feature level. For the
+ * first command of a higher level, the leader takes these steps:
  *
  * <ol>
  *   <li>It blocks the addition of voters and learners.
- *   <li>It confirms that a quorum is responding. Otherwise the raise could wait in its log while
- *       the other servers are being rolled back, and be committed when they return.
- *   <li>It rejects the command unless every voter and learner supports the level. An unreachable
- *       server counts with its recorded level.
+ *   <li>It confirms that a quorum is responding. Otherwise the {@code Raise} command could remain
+ *       uncommitted while the other servers are downgraded, and be committed when they return.
+ *   <li>It rejects the command unless every voter and learner supports the level. For an
+ *       unreachable server, the recorded level is used.
  *   <li>It commits {@link FeatureLevelOp.Raise}, and only then proposes the command.
  * </ol>
  *
- * <p>A server that is rolled back while it is unreachable, or after step 3, stops when it reaches
- * the raise. It never sees the command, and its data stays valid for the newer build.
+ * <p>A server that is downgraded while it is unreachable, or after step 3, stops when it reaches
+ * the {@code Raise} command. It never applies the new command, and its data remains valid for the
+ * newer build.
  *
- * @param log proposes the commands that pass
- * @param raiser proposes a raise outside the current write. As a part of the write, it would change
- *     the part number of the command in a retry.
- * @param declaredLevel returns the level of a command's declaration
- * @param supportedLevel the level of this build
+ * @param log proposes the commands that pass the check
+ * @param raiser proposes {@code Raise} separately from the current write. Otherwise the command
+ *     would have a different part number when the write is retried.
+ * @param declaredLevel returns the feature level that is declared for a command's type
+ * @param supportedLevel the highest feature level that this build supports
  */
 public record FeatureLevelGate(
         Proposer log,

@@ -7,7 +7,8 @@ import registry.server.state.Tx;
 /** The commands that maintain feature levels. Every build understands them. */
 public sealed interface FeatureLevelOp extends Op<Boolean> {
     /**
-     * Raises the level that the state requires. A server of a lower level stops at this command.
+     * A command that raises the feature level that the state requires. A server that does not
+     * support the new level stops when it reaches this command.
      */
     record Raise(int level) implements FeatureLevelOp {
         @Override
@@ -17,7 +18,7 @@ public sealed interface FeatureLevelOp extends Op<Boolean> {
         }
     }
 
-    /** Replaces the recorded levels of all servers. */
+    /** A command that replaces the recorded feature levels of all servers. */
     record RecordServers(List<ServerLevelTable.Row> servers) implements FeatureLevelOp {
         @Override
         public Boolean apply(Tx tx) {

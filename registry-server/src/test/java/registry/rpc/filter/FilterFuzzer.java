@@ -38,7 +38,7 @@ public final class FilterFuzzer {
         }
         try {
             Pattern regex = BoundedRegex.compile(text);
-            // An optional copy of an operand adds an instruction that the estimate leaves out.
+            // Each optional repetition of an operand adds an instruction that the estimate omits.
             if (regex.programSize() > 4 * BoundedRegex.size(text) + 4) {
                 throw new AssertionError(
                         "the program has %d instructions, but the estimate is %d"

@@ -125,8 +125,8 @@ final class FaultCluster implements AutoCloseable {
             if (dying == null) {
                 return;
             }
-            // Silence the server before copying its disk, because the copy may not reflect
-            // anything that it sends afterward.
+            // Disconnect the server before copying its disk. Any message sent afterward could
+            // depend on writes that the copy lacks.
             dying.markCrashed();
             installedSnapshots.addAndGet(dying.installedSnapshots());
             network.down(name);

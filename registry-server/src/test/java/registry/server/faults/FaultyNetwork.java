@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 import registry.server.raft.RaftStorage;
 
 /**
- * A set of TCP proxies between the servers. They drop, duplicate, delay and thereby reorder frames
- * according to the {@link LinkCondition} for each pair of servers and direction.
+ * A set of TCP proxies between the servers. They drop, duplicate and delay frames according to the
+ * {@link LinkCondition} of each link. Delays also reorder frames.
  */
 final class FaultyNetwork implements AutoCloseable {
     /**

@@ -226,8 +226,9 @@ final class Registers implements AutoCloseable {
     }
 
     /**
-     * Checks one key's history. The log orders the writes, so the history is linearizable exactly
-     * if no operation has an earlier state than an operation that returned before it started.
+     * Checks that one key's history is linearizable. The log determines the order of the writes. It
+     * is therefore enough to check that no operation has an earlier state than one that returned
+     * before it started.
      */
     private void checkLinearizable(String key, List<Call> calls) {
         List<Step> steps = calls.stream().flatMap(call -> step(key, call).stream()).toList();
