@@ -239,6 +239,8 @@ final class FaultyNetwork implements AutoCloseable {
                 out.writeByte(length);
                 out.write(in.readNBytes(length));
             }
+            int featureLevel = in.readUnsignedByte();
+            out.writeByte(featureLevel);
             out.flush();
         }
 
