@@ -33,9 +33,13 @@ for file in target/registry/lib/*; do
 done
 
 source=$to/source
+# The compiler needs @GuardedBy, which is not part of the distribution.
+# shellcheck disable=SC2086
+mvn -q ${MAVEN_ARGS-} --non-recursive dependency:copy-dependencies -DincludeArtifactIds=error_prone_annotations \
+    -DoutputDirectory="$source/annotations"
 find "$source" -path '*/src/main/java/*' -name '*.java' >"$source/files"
 "$JAVA_HOME/bin/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --release 25 -proc:none -nowarn \
-    -XDcompilePolicy=simple -cp "$to/lib/*" -d "$source/classes" \
+    -XDcompilePolicy=simple -cp "$to/lib/*:$source/annotations/*" -d "$source/classes" \
     "@$source/files" 2>"$source/errors" || { cat "$source/errors" >&2; exit 1; }
 for resources in "$source"/*/src/main/resources; do
     cp -R "$resources/." "$source/classes"
