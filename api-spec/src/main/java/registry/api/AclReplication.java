@@ -7,13 +7,14 @@ import java.util.List;
 /**
  * The status of ACL replication from the primary datacenter, as the leader reports it.
  *
- * @param running whether replication is active, even if the primary datacenter is not responding
- * @param replicatedIndex the index in the primary datacenter up to which policies, roles and tokens
- *     have been replicated
- * @param lastSuccess when the replica was last known to be complete, or {@link #NEVER} if the
+ * @param running whether replication is active. It stays true while the primary datacenter is not
+ *     responding.
+ * @param replicatedIndex the primary datacenter's index up to which policies, roles and tokens have
+ *     been replicated
+ * @param lastSuccess when the local copy was last known to be up to date, or {@link #NEVER} if the
  *     current leader has not replicated yet
- * @param secondsAgo the seconds since {@code lastSuccess} by the leader's clock, or since the
- *     leader was elected if there has been no success
+ * @param secondsAgo the seconds since {@code lastSuccess}, measured by the leader's clock. Before
+ *     the first success, this is the time since the leader was elected.
  * @param lastError when replication last failed, or {@link #NEVER}
  * @param conflicts the objects that are not replicated because they conflict with local objects
  */

@@ -4,9 +4,9 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The failure of a request. Servers and agents throw this exception, the HTTP API maps it to a
- * status code, and the CLI to an exit code. The message is shown to the user. Where clients may
- * match on the message, it is the same as Consul's.
+ * The failure of a request. Servers and agents throw this exception. The HTTP API maps it to a
+ * status code, and the CLI maps it to an exit code. The message is shown to the user. Messages that
+ * clients may match on are identical to Consul's.
  */
 public final class ApiException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -31,7 +31,7 @@ public final class ApiException extends RuntimeException {
         TIMEOUT(500),
         /** The outcome of a write is unknown. The write may or may not have been applied. */
         UNKNOWN(500),
-        /** An earlier attempt of a write was applied, but its result was not kept. */
+        /** An earlier attempt of this write was applied, but its result is no longer available. */
         RESULT_LOST(500),
         INTERNAL(500);
 
@@ -45,7 +45,10 @@ public final class ApiException extends RuntimeException {
             return httpStatus;
         }
 
-        /** Returns whether this error means that the request was examined and had no effect. */
+        /**
+         * Returns whether this error is a definite rejection, which means that the request had no
+         * effect.
+         */
         public boolean isRejection() {
             return switch (this) {
                 case BAD_REQUEST, ACL_DISABLED, FORBIDDEN, NOT_FOUND, TOO_LARGE, REFUSED -> true;

@@ -8,12 +8,13 @@ import java.time.Duration;
  * no effect. See developer.hashicorp.com/consul/api-docs/operator/autopilot.
  *
  * @param cleanupDeadServers whether failed voters are removed automatically
- * @param lastContactThreshold the longest time without contact to the leader before a server is
- *     unhealthy
- * @param maxTrailingLogs the most log entries that a healthy server may lag behind the leader
- * @param minQuorum the number of voters below which no voter is removed automatically
- * @param serverStabilizationTime how long a new server must be caught up before it becomes a voter,
- *     and how long a voter must be unresponsive before it is removed
+ * @param lastContactThreshold how long a server may go without contact with the leader before it is
+ *     considered unhealthy
+ * @param maxTrailingLogs the maximum number of log entries by which a healthy server may lag behind
+ *     the leader
+ * @param minQuorum the minimum number of voters that must remain after an automatic removal
+ * @param serverStabilizationTime how long a new server must stay caught up before it becomes a
+ *     voter. This is also how long a voter must be unresponsive before it is removed.
  */
 public record AutopilotConfig(
         boolean cleanupDeadServers,

@@ -62,16 +62,14 @@ public record HealthCheck(
         return checkId.equals(NODE_MAINTENANCE) || checkId.startsWith(SERVICE_MAINTENANCE_PREFIX);
     }
 
-    /**
-     * Returns a check with the fields that {@code initializer} sets. All other fields are empty.
-     */
+    /** Creates a check by applying {@code initializer} to a builder whose fields are all empty. */
     public static HealthCheck of(Consumer<Builder> initializer) {
         var builder = new Builder();
         initializer.accept(builder);
         return builder.build();
     }
 
-    /** Returns a copy with the fields that {@code changes} sets. */
+    /** Returns a copy of this check after applying {@code changes} to its fields. */
     public HealthCheck with(Consumer<Builder> changes) {
         var builder = new Builder(this);
         changes.accept(builder);

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param complete false if ACLs hid some of the data from the caller's token
  * @param services the number of services that were evaluated
  * @param totals the size of the cluster, or null if the agent could not reach a server
- * @param problems the problems, most severe first. A healthy service is included only if the
- *     request names it in the {@code service} parameter.
+ * @param problems the problems, most severe first. If the request names a service in the {@code
+ *     service} parameter, the list has an entry for that service even if it is healthy.
  */
 public record HealthSummary(
         State state,
@@ -29,13 +29,14 @@ public record HealthSummary(
         @Nullable Totals totals,
         List<Finding> problems) {
     /**
-     * The size of the cluster. Instances and nodes count only if the caller's token can read them.
+     * The size of the cluster. Instances and nodes are counted only if the caller's token can read
+     * them.
      *
-     * @param instances the instances of the evaluated services
-     * @param passingInstances the instances whose checks are all passing and not flapping
-     * @param servers the Raft voters
-     * @param healthyServers the voters that are not reported as a problem
-     * @param failureTolerance how many more servers can fail before the cluster loses quorum
+     * @param instances the number of instances of the evaluated services
+     * @param passingInstances the number of instances whose checks are all passing and not flapping
+     * @param servers the number of Raft voters
+     * @param healthyServers the number of voters for which no problem is reported
+     * @param failureTolerance how many more servers can fail without the cluster losing quorum
      */
     public record Totals(
             int instances,
@@ -75,20 +76,20 @@ public record HealthSummary(
     }
 
     /**
-     * A problem with the servers, a service, a node or an HAProxy.
+     * A problem with the servers, a service, a node or an HAProxy instance.
      *
-     * @param name the name of the service or node (for HAProxy, its node); empty for the servers
-     *     and for failed registrations
+     * @param name the name of the affected service or node. For HAProxy, this is the node on which
+     *     it runs. The name is empty for problems with the servers and for failed registrations.
      * @param message a description that includes the name of the affected component
      * @param since when the problem started, or null if unknown
-     * @param healthy the number of instances whose checks are all passing and not flapping; 0 for
-     *     problems other than the health of a service
-     * @param instances the total number of instances; 0 for problems other than the health of a
-     *     service
-     * @param suppressed whether another problem already explains this one, for example when a
-     *     service is degraded because a node is unreachable
-     * @param causes at most {@link #MAX_CAUSES} checks, sorted by the number of affected instances
-     *     in descending order, with warnings last
+     * @param healthy the number of instances whose checks are all passing and not flapping, or 0 if
+     *     the problem is not about the health of a service
+     * @param instances the total number of instances, or 0 if the problem is not about the health
+     *     of a service
+     * @param suppressed whether another problem already explains this one. For example, an
+     *     unreachable node explains why a service on that node is degraded.
+     * @param causes at most {@link #MAX_CAUSES} checks. Checks that affect more instances come
+     *     first, and warnings come last.
      */
     public record Finding(
             State state,

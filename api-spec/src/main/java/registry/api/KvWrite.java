@@ -5,7 +5,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A write to the key-value store.
  *
- * @param index the modify index that the check-and-set verbs expect, or 0 if the key must not exist
+ * @param index the modify index that the key must have for {@code CAS} and {@code DELETE_CAS} to
+ *     succeed. The value 0 requires that the key does not exist.
  * @param session the ID of the session for {@code LOCK} and {@code UNLOCK}
  */
 public record KvWrite(

@@ -9,8 +9,9 @@ import registry.api.json.Json;
 
 /**
  * Normalizes the {@code Proxy} and {@code Connect} fields of a service. The registry has no service
- * mesh, so it returns these settings as they were registered, without unset fields. For a service
- * outside a mesh, Consul clients expect {@code {"MeshGateway":{},"Expose":{}}} and {@code {}}.
+ * mesh, so it only stores and returns these settings. Unset fields are removed. If a service has no
+ * mesh settings, Consul clients expect {@code Proxy} to be {@code {"MeshGateway":{},"Expose":{}}}
+ * and {@code Connect} to be {@code {}}.
  */
 final class MeshSettings {
     static final JsonNode NO_PROXY = with(object(), "MeshGateway", object(), "Expose", object());

@@ -5,8 +5,8 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node in the catalog. {@code id} is a UUID or empty. A map is null if the registration did not
- * contain it. See developer.hashicorp.com/consul/api-docs/catalog.
+ * A node in the catalog. {@code id} is a UUID or empty. {@code taggedAddresses} and {@code meta}
+ * are null if the registration omitted them. See developer.hashicorp.com/consul/api-docs/catalog.
  */
 public record Node(
         String id,

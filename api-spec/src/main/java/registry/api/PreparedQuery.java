@@ -25,11 +25,11 @@ public record PreparedQuery(
         long createIndex,
         long modifyIndex) {
     /**
-     * The settings that let one query match many names.
+     * The template settings, which let one query match many query names.
      *
      * @param type {@link #NAME_PREFIX_MATCH}, or an empty string if the query is not a template
-     * @param regexp an optional RE2 expression that is applied to the name; {@code ${match(N)}}
-     *     expands to its group N
+     * @param regexp an optional RE2 expression that is matched against the requested name. In the
+     *     query, {@code ${match(N)}} expands to capture group N.
      */
     public record Template(String type, String regexp, boolean removeEmptyTags) {
         public static final String NAME_PREFIX_MATCH = "name_prefix_match";
@@ -111,7 +111,10 @@ public record PreparedQuery(
                 id, name, session, token, template, service, dns, created, modified);
     }
 
-    /** Returns whether the query matches all names that start with its own name. */
+    /**
+     * Returns whether this query is a template. A template matches every requested name that has
+     * the template's name as a prefix.
+     */
     @JsonIgnore
     public boolean isTemplate() {
         return !template.type.isEmpty();

@@ -39,8 +39,8 @@ public record Txn(List<Op> ops) {
         private static final Set<String> WRITES = Set.of("set", "cas", "delete", "delete-cas");
 
         /**
-         * Returns whether the operation has a known write verb. Only the first field that is set is
-         * checked, because the other fields are neither authorized nor executed.
+         * Returns whether the operation has a known write verb. If several fields are set, this
+         * method checks only the first one, because only that field is authorized and executed.
          */
         boolean writes() {
             if (kv != null) {

@@ -13,8 +13,9 @@ import registry.api.json.Json;
 /**
  * The outcome of a transaction. Exactly one of the two fields is null.
  *
- * @param results the objects that the operations read or wrote, in order. They are looked up on
- *     each iteration, because a transaction can read a large tree many times.
+ * @param results the objects that the operations read or wrote, in order. The objects are looked up
+ *     lazily during iteration instead of being held in memory, because one transaction can read a
+ *     large key tree many times.
  */
 public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure> errors) {
     @JsonInclude(JsonInclude.Include.NON_NULL)

@@ -22,8 +22,9 @@ import registry.server.state.Op;
 
 /**
  * Converts the auth methods and binding rules in Consul's snapshots and Raft log to operations on
- * the state. An auth method that the API would reject is skipped with its rules. Its tokens are
- * kept, so that running workloads keep their access.
+ * the state. If the registry's API would reject an auth method, the method and its binding rules
+ * are skipped. The tokens that it issued are still imported, so that running workloads keep their
+ * access.
  */
 final class AuthMethodImporter {
     private AuthMethodImporter() {}
@@ -45,8 +46,8 @@ final class AuthMethodImporter {
             } catch (ApiException e) {
                 ImportReport.count(
                         skipped, "ACL auth methods of an unsupported type or configuration");
-                // Delete any earlier version of the method, which may trust an issuer that the
-                // skipped version does not.
+                // Delete any previously imported version of the method. It may trust an issuer
+                // that the newer, skipped version no longer trusts.
                 ops.add(tx -> {
                     tx.delete(METHODS, key);
                     return true;
@@ -57,9 +58,9 @@ final class AuthMethodImporter {
     }
 
     /**
-     * Decodes an auth method with the decoder for API requests. Consul stores {@code Config} as the
-     * client sent it, and the default mapper would silently drop a restriction with different
-     * capitalization, such as {@code boundissuer}.
+     * Decodes an auth method with the decoder for API requests, which ignores the case of field
+     * names. Consul stores {@code Config} as the client sent it. The default mapper would silently
+     * drop a restriction that is capitalized differently, such as {@code boundissuer}.
      */
     private static AuthMethod decode(ObjectNode row) {
         return RequestBodyDecoder.read(

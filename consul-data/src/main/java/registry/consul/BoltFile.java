@@ -50,8 +50,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
      */
     private static Meta readNewestMeta(FileChannel file, Path path) throws IOException {
         Meta newest = null;
-        // The first page records the page size, but it may be corrupt. Try the second page at each
-        // common page size.
+        // The offset of the second meta page depends on the page size. The first meta page records
+        // that size but may be corrupt, so try each common page size.
         for (long offset : new long[] {0, 1 << 12, 1 << 13, 1 << 14, 1 << 16}) {
             Meta meta =
                     offset + PAGE_HEADER + META_BYTES > file.size()

@@ -39,8 +39,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     }
 
     /**
-     * Opens the directory. The index and term of the result's metadata are those of the last log
-     * entry.
+     * Opens the data directory. The returned metadata has the index and term of the last log entry,
+     * or those of the snapshot if the log has no later entry.
      *
      * @throws IOException if the log is missing, unreadable or in an unsupported format
      */

@@ -100,10 +100,10 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Converts the data to the registry's state. Unsupported data is skipped and, except for
-     * Consul's internal data, counted in the report.
+     * Converts the data to the registry's state. Unsupported data is skipped and counted in the
+     * report. Consul's internal data is skipped without being counted.
      *
-     * @param datacenter the datacenter to assign to nodes without one
+     * @param datacenter the datacenter to assign to nodes that have no datacenter
      * @throws IOException if the data is unreadable or too large for the heap
      */
     default Imported convert(String datacenter) throws IOException {

@@ -35,8 +35,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private static final int IGNORE_UNKNOWN_TYPE_FLAG = 0x80;
 
     /**
-     * The simulated time between two commands. It exceeds the maximum lock-delay, so that a lock
-     * that Consul granted is also granted in the replay.
+     * The simulated time between two commands. It is longer than the maximum lock-delay, so a
+     * lock-delay cannot make the replay reject a lock that Consul granted.
      */
     private static final long STEP_MILLIS = 61_000;
 

@@ -257,7 +257,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
 
     /**
      * Converts a record to the fields of the equivalent Go struct. Durations become nanoseconds,
-     * null strings become empty, and fields that Consul omits when empty are omitted.
+     * and null strings become empty strings. A null component with a {@code JsonInclude} annotation
+     * is left out, because Consul omits that field when it is empty.
      */
     private static SortedMap<String, @Nullable Object> fields(Record record) {
         var row = new TreeMap<String, @Nullable Object>();
@@ -296,8 +297,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     /**
-     * Writes the last-modified index of each table. The index of the whole state is used for all
-     * tables, because it is an upper bound.
+     * Writes the last-modified index of each table. Every table gets the index of the whole state,
+     * which is at least as high as the table's real index.
      */
     private void indexes() throws IOException {
         Set<String> names = new TreeSet<>(List.of("checks", "coordinates", "kvs", "nodes"));

@@ -42,7 +42,7 @@ final class SnapshotImporter {
     /**
      * Creates an importer.
      *
-     * @param datacenter the datacenter to assign to nodes without one
+     * @param datacenter the datacenter to assign to nodes that have no datacenter
      * @param skipped the map in which skipped rows are counted
      */
     SnapshotImporter(long index, String datacenter, Map<String, Integer> skipped) {

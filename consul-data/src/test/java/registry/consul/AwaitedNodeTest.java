@@ -53,8 +53,8 @@ class AwaitedNodeTest {
     }
 
     /**
-     * Advances the clock and waits for two member reconciliations by the leader. They are triggered
-     * by a new member that first joins and then fails.
+     * Advances the clock and waits until the leader has reconciled the members twice. To trigger
+     * the two reconciliations, {@code newMember} first joins and then fails.
      */
     private static void advanceAndReconcile(TestServer test, Duration time, String newMember) {
         test.nanos.addAndGet(time.toNanos());

@@ -65,8 +65,8 @@ class ConsulExportTest {
     }
 
     /**
-     * Returns the encoded bytes of the next value in hexadecimal. Map fields are sorted, and the
-     * values of indexes, hashes and {@code Type} (which legacy tokens have) are omitted.
+     * Returns the encoded bytes of the next value in hexadecimal, with map fields sorted by name.
+     * The values of indexes, hashes and the legacy token field {@code Type} are omitted.
      */
     private static String encoding(MessageUnpacker in, byte[] all) throws IOException {
         int from = (int) in.getTotalReadBytes();

@@ -71,9 +71,9 @@ final class ConsulFiles {
     }
 
     /**
-     * Normalizes a response in place. Removes {@code ModifyIndex}, which an import changes on
-     * purpose, and converts {@code Flags} to floating point, because the recorded values were
-     * rounded that way.
+     * Normalizes a response in place. Removes {@code ModifyIndex}, because an import changes it on
+     * purpose. Converts {@code Flags} to floating point, because the recorded values were rounded
+     * to floating point.
      */
     static JsonNode comparable(JsonNode response) {
         for (JsonNode child : response) {

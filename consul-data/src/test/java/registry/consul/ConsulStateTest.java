@@ -223,7 +223,10 @@ class ConsulStateTest {
                 .hasMessageEndingWith("REGISTRY_HEAP=600m");
     }
 
-    /** Nomad, for example, uses the same archive format. */
+    /**
+     * Other products, such as Nomad, use the same archive format. Their snapshots must be rejected
+     * based on the contents of {@code state.bin}.
+     */
     @Test
     void rejectsSnapshotOfAnotherProduct() {
         assertThatThrownBy(() ->

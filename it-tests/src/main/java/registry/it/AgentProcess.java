@@ -141,8 +141,8 @@ public final class AgentProcess implements AutoCloseable {
         }
 
         /**
-         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. Free
-         * ports are used unless exactly five are given.
+         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. If the
+         * number of ports is not five, they are ignored and free ports are used.
          */
         public Builder ports(int... agentPorts) {
             ports = agentPorts.clone();
@@ -292,8 +292,8 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /**
-     * Returns whether the agent knows a leader, and its node in the catalog has a {@code
-     * serfHealth} check and at least one passing check.
+     * Returns whether the agent is ready. A ready agent knows the leader, and its node in the
+     * catalog has a {@code serfHealth} check and at least one passing check.
      */
     public boolean isReady() {
         try {
@@ -375,8 +375,8 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /**
-     * Returns whether all threads are stopped. The kernel stops them one by one, some after kill(2)
-     * has returned.
+     * Returns whether all threads are stopped. The kernel stops them one by one, so some may still
+     * be running when kill(2) returns.
      */
     private boolean isStopped() throws IOException {
         try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid() + "/task"))) {
@@ -460,7 +460,7 @@ public final class AgentProcess implements AutoCloseable {
                         "\n", lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size()));
     }
 
-    /** Kills the process and removes the temporary files. */
+    /** Kills the process if it is running, and removes the temporary files. */
     @Override
     public void close() {
         client.close();

@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CleanupReaper {
     /**
-     * The reaper's script. It reads commands until standard input is closed, which happens when
-     * this JVM exits. It runs in a separate session and ignores signals, so that it survives
-     * Ctrl-C.
+     * The reaper's script. It collects commands until this JVM exits and standard input is closed,
+     * and then runs them. To survive Ctrl-C, the script runs in a separate session and ignores
+     * termination signals.
      */
     private static final String SCRIPT =
             """

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * packaged distribution in its own network namespace.
  *
  * <p>If network namespaces are unavailable, each node gets its own loopback address instead. A
- * warning is then printed to standard error, and network faults cannot be injected. This fallback
- * is an error when running as root in CI.
+ * warning is then printed to standard error, and network faults cannot be injected. When the tests
+ * run as root in CI, cluster creation fails instead of falling back.
  *
  * <p>This class is not thread-safe, but the nodes' HTTP clients are.
  */
@@ -287,9 +287,11 @@ public final class Cluster implements AutoCloseable {
 
     /**
      * Prepares a guest without starting it. A guest is an agent on the cluster's network that is
-     * not one of its {@link #nodes}, for example a server of a second cluster. It does not inherit
-     * the configuration from the {@link Builder}. Its HTTP and DNS ports differ from those of the
-     * nodes, so requests to a stopped node never reach a guest that has taken over its address.
+     * not one of the cluster's {@link #nodes}, for example a server of a second cluster. A guest
+     * does not inherit the configuration from the {@link Builder}.
+     *
+     * <p>A guest may take over the address of a stopped node. It uses different HTTP and DNS ports,
+     * so it does not receive HTTP or DNS requests that were meant for that node.
      *
      * @param address an address from {@link #addHost}, or that of a stopped agent
      * @param config configuration keys; the guest is a client agent unless {@code server} is true
@@ -351,8 +353,9 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Returns the leader that a majority of the servers report, or empty if there is no such
-     * majority. Servers from {@link Builder#later} count only while they are running.
+     * Returns the current leader if a majority of the servers agree on it, and otherwise an empty
+     * result. Servers from {@link Builder#later} count toward the cluster size only while they are
+     * running.
      */
     public Optional<Node> leader() {
         var votes = new LinkedHashMap<String, Integer>();

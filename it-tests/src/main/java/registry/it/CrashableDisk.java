@@ -10,9 +10,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An ext4 file system in an image file, for simulating power loss. Data that was written but not
- * fsynced exists only in the page cache. A copy of the image, taken while the writers are stopped,
- * therefore contains what a host would find after a power loss. Killing a process does not test
- * this, because the page cache survives. Requires root and loop devices.
+ * fsynced normally exists only in the page cache, not in the image. A copy of the image therefore
+ * contains what a host would find after a power loss, provided that the writers are stopped during
+ * the copy. Killing a process does not simulate power loss, because the page cache survives.
+ * Requires root and loop devices.
  */
 public final class CrashableDisk implements AutoCloseable {
     /**
@@ -31,10 +32,10 @@ public final class CrashableDisk implements AutoCloseable {
             """;
 
     /**
-     * A script that keeps the file system at $1 frozen until standard input is closed, which also
-     * happens when this JVM is killed. It refers to the file system through its working directory,
-     * which stays valid after the {@link CleanupReaper} has detached the mount. The {@code
-     * mountpoint} guard prevents freezing the host's own file system.
+     * A script that keeps the file system at $1 frozen until standard input is closed. Killing this
+     * JVM also closes standard input. The script accesses the file system through its working
+     * directory, because that reference stays valid after the {@link CleanupReaper} has detached
+     * the mount. The {@code mountpoint} guard prevents freezing the host's own file system.
      */
     private static final String FREEZE =
             """

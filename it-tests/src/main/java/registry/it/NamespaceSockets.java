@@ -128,8 +128,8 @@ final class NamespaceSockets implements AutoCloseable {
     }
 
     /**
-     * Proxies one connection. It connects on the calling thread instead of the namespace thread,
-     * because connecting blocks if a paused agent has a full backlog.
+     * Proxies one connection. The socket is created on the namespace thread but connected on the
+     * calling thread, because connecting blocks if a paused agent has a full listen backlog.
      */
     private void relay(SocketChannel caller) {
         try (caller;

@@ -11,12 +11,12 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A virtual network with one namespace per node, connected by a bridge and isolated from the host's
- * network. It can drop packets between any two nodes in either direction, and add latency to a
- * node.
+ * A virtual network with one namespace per node. The namespaces are connected by a bridge and
+ * isolated from the host's network. This class can drop packets between any two nodes in either
+ * direction, and add latency to a node.
  *
- * <p>Namespace names contain the JVM's PID and start time. A later run can therefore identify and
- * delete stale namespaces if both the JVM and its {@link CleanupReaper} were killed.
+ * <p>Namespaces are left behind if both the JVM and its {@link CleanupReaper} are killed. Their
+ * names contain the JVM's PID and start time, so that a later run can identify and delete them.
  */
 final class Network implements AutoCloseable {
     private static final String NAME = "registry-it";
@@ -232,8 +232,8 @@ final class Network implements AutoCloseable {
 
     /**
      * Returns an nftables script that atomically replaces the node's rules. Packets are dropped at
-     * the receiver, because dropping them at the sender would report an error to the sending
-     * process, unlike real packet loss.
+     * the receiver to simulate real packet loss. Dropping them at the sender would report an error
+     * to the sending process.
      */
     private String rules(String node) {
         var rules = new StringBuilder();

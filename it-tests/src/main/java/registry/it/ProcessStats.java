@@ -14,7 +14,10 @@ import java.util.stream.Stream;
 
 /** The CPU time and resident memory of a process, as reported by {@code /proc}. Linux only. */
 public record ProcessStats(Duration cpu, long residentBytes) {
-    /** Kernel clock ticks per second; 100 on every Linux that the JDK runs on. */
+    /**
+     * Kernel clock ticks per second. The value is 100 on every Linux platform that the JDK
+     * supports.
+     */
     private static final long TICKS_PER_SECOND = 100;
 
     private static final int UTIME = 11;

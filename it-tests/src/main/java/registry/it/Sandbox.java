@@ -49,8 +49,8 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Returns whether this JVM runs as root in CI, where a test must fail instead of being skipped
-     * if it cannot create a sandbox.
+     * Returns whether this JVM runs as root in CI. In that case, a test that cannot create a
+     * sandbox must fail instead of being skipped.
      */
     public static boolean isRequired() {
         return "true".equals(System.getenv("CI")) && "root".equals(System.getProperty("user.name"));

@@ -15,8 +15,8 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 
 /**
- * Tests ACL replication in a secondary datacenter while the primary is running, is down, and is
- * bootstrapped again.
+ * Tests ACL replication to a secondary datacenter in three situations: the primary datacenter is
+ * running, it is down, and it has lost its data and been bootstrapped again.
  */
 final class AclReplicationIT {
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";

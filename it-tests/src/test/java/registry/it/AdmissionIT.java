@@ -26,9 +26,9 @@ import registry.common.tls.TlsFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Runs each step of the TLS and gossip encryption guides on a real server. Peers without the gossip
- * key must get exactly the access that the startup log reports, and a client agent with the
- * matching configuration must work.
+ * Runs each step of the TLS and gossip encryption guides on a real server. At each step, peers
+ * without the gossip key must get exactly the access that the server's startup log reports. A
+ * client agent with the matching configuration must keep working.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class AdmissionIT {
@@ -63,8 +63,9 @@ final class AdmissionIT {
     }
 
     /**
-     * Returns the configurations to test. A setting with a leading "!" is false. "ca" and "cert"
-     * stand for the settings that name the TLS files.
+     * Returns the configurations to test. Each is a space-separated list of boolean settings. A
+     * setting is true unless it has a leading "!". The words "ca" and "cert" are shorthand for the
+     * TLS file settings.
      */
     static List<Recipe> recipes() {
         String round1 = "!encrypt_verify_incoming !encrypt_verify_outgoing";

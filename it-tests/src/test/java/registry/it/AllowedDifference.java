@@ -28,17 +28,17 @@ record AllowedDifference(String id, Kind kind, String reason) {
          * LockIndex}.
          */
         DEFECT("defect"),
-        /** An index that is more fine-grained, and therefore changes less often, than Consul's. */
+        /** An index that is more fine-grained than Consul's and therefore changes less often. */
         FINER("finer"),
         /** A response that may briefly differ from Consul's before it converges. */
         LAGS("lags"),
-        /** The behavior of a later Consul version, which the reason names. */
+        /** Behavior that matches a later Consul version. The entry's reason names that version. */
         NEWER("newer"),
         /** Additional information that Consul does not return. */
         ADDED("added"),
         /** A text or header that no client reads. */
         UNREAD("unread"),
-        /** An unimplemented feature, which the reason names. */
+        /** An unimplemented feature. The entry's reason names the feature. */
         ABSENT("absent");
 
         private final String word;

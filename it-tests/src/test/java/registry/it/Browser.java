@@ -33,7 +33,10 @@ public final class Browser implements AutoCloseable {
     /** An attacker's host name that resolves to the loopback address. */
     static final String REBOUND = "rebound.example";
 
-    /** A loopback host name that the agent accepts from other clients, but not from browsers. */
+    /**
+     * A host name that resolves to the loopback address. The agent accepts it in requests from
+     * non-browser clients, but rejects it in requests from browsers.
+     */
     static final String REBOUND_PRIVATE = "rebound.internal";
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -53,7 +56,10 @@ public final class Browser implements AutoCloseable {
     /** Uncaught exceptions, native dialogs and violations of the content security policy. */
     private final List<String> errors = new CopyOnWriteArrayList<>();
 
-    /** Skips the test if Chromium is not installed, except in CI, where that is a failure. */
+    /**
+     * Skips the test if Chromium is not installed. In CI, a missing Chromium fails the test
+     * instead.
+     */
     public static void assumeInstalled() {
         boolean installed = Files.isExecutable(EXECUTABLE);
         assertThat(installed || !"true".equals(System.getenv("CI")))

@@ -193,8 +193,8 @@ final class ClusterCommandIT {
     }
 
     /**
-     * Covers two cases: the parent process is killed while another process keeps standard input
-     * open, and the command itself is killed.
+     * Verifies cleanup in two cases. In the first, the parent process is killed while another
+     * process keeps standard input open. In the second, the command itself is killed.
      */
     @Test
     void cleansUpAfterSigkill() throws Exception {

@@ -87,7 +87,10 @@ final class ConformanceIT {
     /** The route by which the calls reach the agent. */
     private enum Via {
         HTTP,
-        /** Through a client agent of a single server. The blocking queries take twenty seconds. */
+        /**
+         * Through a client agent that is connected to a single server. The blocking queries take
+         * twenty seconds.
+         */
         CLIENT,
         HTTPS,
         UNIX,
@@ -377,8 +380,8 @@ final class ConformanceIT {
     }
 
     /**
-     * Prints, for each group, the number of calls that are equal, that have an allowed difference
-     * (by kind), and that differ unexpectedly.
+     * Prints three counts for each group: matching calls, calls with an allowed difference (broken
+     * down by kind), and calls with an unexpected difference.
      */
     private static void report(List<Call> calls, Map<String, AllowedDifference> allowed, Via via)
             throws IOException {

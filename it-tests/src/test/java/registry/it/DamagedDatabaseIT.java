@@ -90,8 +90,8 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * Verifies that servers leave their databases untouched when all of them are damaged, so that
-     * restoring two of the databases recovers all data.
+     * Verifies that no server modifies its database when the databases of all servers are damaged.
+     * Restoring two of the databases must then recover all data.
      */
     private static void assertNoDataLossWhenAllServersAreDamaged(Cluster cluster) throws Exception {
         List<Node> servers = cluster.servers();
@@ -185,8 +185,8 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * A background client that writes through another server, and verifies that this server keeps
-     * reporting the damaged node's check as passing.
+     * A background client that writes through an undamaged server. It verifies that the undamaged
+     * server keeps reporting the damaged node's check as passing.
      */
     private static final class BackgroundClient implements AutoCloseable {
         private final Node node;

@@ -100,7 +100,8 @@ final class DatacentersIT {
                 .containsExactly("10.0.0.1 0");
         assertThat(dc1.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
         assertThat(dc1.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
-        // The command fails because it could list only the local datacenter's members.
+        // The command must fail, because an agent cannot list the LAN members of another
+        // datacenter.
         assertThat(dc1.cli("members", "-datacenter=dc2").exit()).isEqualTo(1);
         assertThat(dc1.cli("members", "-wan").out())
                 .containsPattern("dc1-s1\\.dc1 .* alive")

@@ -23,7 +23,10 @@ public final class Dns {
 
     private Dns() {}
 
-    /** Returns the A records of a name from a loopback port, each as {@code "ADDRESS TTL"}. */
+    /**
+     * Queries the DNS server on the given loopback port. Returns each A record of the name as
+     * {@code "ADDRESS TTL"}.
+     */
     static List<String> addresses(int port, String name) throws IOException {
         try (var socket = new DatagramSocket()) {
             socket.connect(InetAddress.getLoopbackAddress(), port);

@@ -17,8 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs each block of the documentation that is marked {@code sh run}, unchanged, on a host with one
- * server and the service {@code web}. A block that appears on several pages runs once.
+ * Runs every documentation code block that is marked {@code sh run}. The blocks run unchanged on a
+ * host with one server and the service {@code web}. A block that appears on several pages runs
+ * once.
  */
 final class DocumentedCommandsIT {
     private static final Pattern BLOCK =

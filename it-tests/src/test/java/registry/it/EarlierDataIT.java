@@ -21,9 +21,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests that data directories written by earlier versions can be opened without data loss. Each
- * directory under {@code data/} contains the data directories of a killed server and client agent,
- * and their API responses from before the kill. Run {@code dev/keep-data.sh} to add one when the
- * storage format changes, and never remove one.
+ * fixture under {@code data/} contains the data directories of a server and a client agent that
+ * were killed. It also contains their API responses from before the kill. When the storage format
+ * changes, run {@code dev/keep-data.sh} to add a fixture. Never remove a fixture.
  */
 final class EarlierDataIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

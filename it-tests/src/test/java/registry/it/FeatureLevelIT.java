@@ -53,7 +53,8 @@ final class FeatureLevelIT {
             makeLeader(s1, "s1");
             awaitRecordedLevels("s1=100, s2=100, s3=100", s1, s2, s3);
 
-            // A rolled-back server follows the newer leader, and blocks only the new feature.
+            // A server that was rolled back to the older build still follows the newer leader. It
+            // only prevents the new feature from being used.
             restart(s3, older);
             awaitRecordedLevels("s1=100, s2=100, s3=\\d{1,2}", s1);
             assertThat(put(s1, "/v1/trial/a"))

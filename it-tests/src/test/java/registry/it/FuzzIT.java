@@ -141,8 +141,8 @@ final class FuzzIT {
                     .isEqualTo("value " + i);
         }
         assertThat(get(agent, "/v1/catalog/service/keep")).as("catalog").hasSize(100);
-        // Do not use ?passing: an input may have created a node-level check whose ID cannot be put
-        // in a URL to deregister it.
+        // Do not filter with ?passing. An input may have created a failing node check that cannot
+        // be deregistered because its ID is not valid in a URL.
         JsonNode checks = get(agent, "/v1/health/checks/keep-local");
         assertThat(checks).as("checks of the local service").hasSize(1);
         assertThat(checks.get(0).get("Status").asText()).isEqualTo("passing");
@@ -267,7 +267,7 @@ final class FuzzIT {
     /**
      * Returns patterns for the errors that Consul returns with status 500. Some are derived from
      * the recorded responses, with wildcards for quoted strings and numbers. The rest come from
-     * {@code refusals.txt}, which cites the source of each.
+     * {@code refusals.txt}, which cites a source for each pattern.
      */
     private static List<Pattern> knownErrors() throws IOException {
         var patterns = new ArrayList<Pattern>();

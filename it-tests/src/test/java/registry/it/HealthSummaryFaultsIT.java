@@ -27,9 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
 /**
- * Injects one fault at a time into a cluster of five agents. For each fault, the headline of the
- * open web UI and {@code registry status} must describe the impact on services, and the cluster
- * must be reported as healthy after recovery. Prints how long the web UI took to show each fault.
+ * Injects one fault at a time into a cluster of five agents. For each fault, both {@code registry
+ * status} and the headline of an already open web UI must describe the impact on services. After
+ * recovery, the cluster must be reported as healthy. The test prints how long the web UI took to
+ * show each fault.
  */
 @Tag("soak")
 @Timeout(180)

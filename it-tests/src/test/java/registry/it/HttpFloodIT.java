@@ -31,8 +31,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 import registry.common.client.RegistryClient;
 
 /**
- * Floods a server or a client agent from one anonymous address, and verifies that another address
- * gets every response within two seconds. The test measures time, so it needs an idle machine.
+ * Floods a server or a client agent with anonymous requests from one address. Verifies that a
+ * client at another address still gets every response within two seconds. The test measures time,
+ * so it needs an idle host.
  *
  * <p>{@code -Dflood.only=REGEX} selects floods by name, and {@code -Dflood.seconds=N} sets the
  * duration of each.
@@ -183,7 +184,8 @@ final class HttpFloodIT {
                             .mapToObj(set::formatted)
                             .collect(Collectors.joining(",", "[", "]")));
         }
-        // One readable key forces the server to examine all keys of the prefix.
+        // Allow anonymous requests to read one key. The server then has to examine every key under
+        // the prefix.
         write(
                 server,
                 "/v1/acl/policy",

@@ -116,8 +116,8 @@ final class KillNineIT {
     }
 
     /**
-     * Returns the catalog state of the checks, by check ID. The index reveals a check that has
-     * flapped.
+     * Returns the catalog state of the checks, by check ID. The modify index reveals whether a
+     * check changed its status and then changed back.
      */
     private static Map<String, CheckState> checks(AgentProcess agent, Iterable<String> ids)
             throws Exception {

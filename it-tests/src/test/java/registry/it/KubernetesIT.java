@@ -129,8 +129,8 @@ class KubernetesIT {
         awaitAllReady();
         assertThat(write(first, "bootstrap").body()).isEqualTo("true");
 
-        // Rolling restart. A write happens while each pod is down, and the replacement must have it
-        // as soon as it reports that it is ready.
+        // Rolling restart. Write a key while each pod is down. The replacement pod must have that
+        // key as soon as it reports that it is ready.
         for (String name : podNames.reversed()) {
             delete(name);
             eventually(() -> assertThat(write(pods.firstKey(), name).body()).isEqualTo("true"));
@@ -150,7 +150,7 @@ class KubernetesIT {
         assertThat(curl(first, port("http"), "/ui/").status()).isEqualTo(200);
         assertThat(resolveOwnName(first)).isEqualTo(pods.get(first).address());
 
-        // Full restart. No address that the servers remember is valid any longer.
+        // Full restart. Every address that the servers have stored is now invalid.
         delete(first);
         startMissingPods();
         awaitAllReady();

@@ -135,8 +135,8 @@ class LauncherIT {
     }
 
     /**
-     * A replacement for Java that creates an orphan process, waits until it is reaped, and then
-     * expects PID 1 to forward SIGTERM.
+     * A fake {@code java} executable. It creates an orphan process, waits until the orphan is
+     * reaped, and then expects PID 1 to forward SIGTERM.
      */
     private static final String ORPHANS =
             """

@@ -53,7 +53,10 @@ final class LifecycleIT {
         }
     }
 
-    /** Clients pool their connections and report an error if the agent has closed an idle one. */
+    /**
+     * The agent must keep idle connections open. Clients pool their connections and report an error
+     * if the agent has closed one.
+     */
     @Test
     @Tag("soak")
     void keepsIdleConnectionOpen(AgentProcess agent) throws Exception {
@@ -117,7 +120,10 @@ final class LifecycleIT {
         }
     }
 
-    /** Both nohup and background jobs in scripts start the agent with signals ignored. */
+    /**
+     * The agent must handle signals even if it was started with those signals ignored, as happens
+     * under nohup and in a script's background job.
+     */
     @Test
     void handlesSignalsThatParentIgnores(@TempDir Path directory) throws Exception {
         Path wrapper = directory.resolve("starter");
@@ -147,7 +153,8 @@ final class LifecycleIT {
     }
 
     /**
-     * Configuration management tools may start an agent, write another file and reload immediately.
+     * The agent must defer signals that arrive during startup. Configuration management tools may
+     * start an agent, write another configuration file and request a reload immediately.
      */
     @Test
     void defersSignalsDuringStartup() throws Exception {
@@ -169,8 +176,9 @@ final class LifecycleIT {
     }
 
     /**
-     * Standard output blocks when Docker's log driver waits for an unavailable server or a user
-     * presses Ctrl-S. The test also renames the log file, as logrotate does.
+     * The agent must keep working while its standard output is blocked. This happens when Docker's
+     * log driver waits for an unavailable server, or when a user presses Ctrl-S. The test also
+     * renames the log file, as logrotate does.
      */
     @Test
     void keepsWorkingWhenStdoutIsBlocked(@TempDir Path directory) throws Exception {

@@ -147,8 +147,8 @@ final class LockIT {
     }
 
     /**
-     * The agent may be partitioned, in which case the rest of the cluster considers the lock
-     * released.
+     * The child must be terminated if the session cannot be renewed. The agent may be partitioned,
+     * and the rest of the cluster may then consider the lock released.
      */
     @Test
     void terminatesChildWhenSessionCannotBeRenewed() throws Exception {

@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
 /**
- * Tests that clients whose requests exceed the agent's memory or file descriptors neither crash the
- * agent nor block other clients.
+ * Tests clients that demand more memory or file descriptors than the agent has. Such clients must
+ * neither crash the agent nor block other clients.
  */
 final class OverloadIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -62,8 +62,8 @@ final class OverloadIT {
     }
 
     /**
-     * Regression test: 30 readers of 10 MB each, or one reader of 98 MB, crashed one server after
-     * another.
+     * Concurrent reads of a large key tree must not exhaust the memory of an agent or prevent
+     * writes.
      */
     @Test
     void servesWritesDuringManyLargeReads() throws Exception {
@@ -137,7 +137,10 @@ final class OverloadIT {
         assertThat(client.isAlive()).as(client::logTail).isTrue();
     }
 
-    /** Regression test: the server exited because the database ran out of file descriptors. */
+    /**
+     * Client connections must not use up the file descriptors that the database needs. The server
+     * exits if its database cannot open a file.
+     */
     @Test
     void reservesFileDescriptorsForDatabase() throws Exception {
         var lowFileLimit = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");

@@ -53,12 +53,12 @@ final class PowerLossIT {
     }
 
     /**
-     * Simulates power losses in three phases of a node's life.
+     * Simulates power losses during startup, after the first writes, and under load.
      *
-     * @param beforeReady the number of power losses at a random time in the first second after the
-     *     process starts, each on a new disk
-     * @param firstWrites the number of power losses right after a new node's first writes, each on
-     *     a new disk
+     * @param beforeReady the number of power losses during startup. Each happens on a new disk, at
+     *     a random time within one second of the process start.
+     * @param firstWrites the number of power losses right after a new node's first writes. Each
+     *     happens on a new disk.
      * @param underLoad the number of consecutive power losses of one node under load
      */
     private static void simulatePowerLosses(

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
  * page.
  *
  * <p>A {@code text} block directly after a shell block is the expected output, in which {@code ...}
- * matches any text. A shell block without one must print nothing. A block marked {@code sh retry}
- * is repeated until its output matches, and any other block gets one attempt.
+ * matches any text. A shell block that has no {@code text} block must print nothing. A block marked
+ * {@code sh retry} is repeated until its output matches. Any other block runs once.
  */
 final class QuickStartIT {
     private static final Path PAGE = Path.of("../docs/getting-started/quick-start.md");

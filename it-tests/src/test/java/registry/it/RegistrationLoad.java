@@ -18,8 +18,8 @@ import registry.common.client.RegistryClient;
 /**
  * A load generator that writes from several threads as fast as the agent responds, and records the
  * acknowledged writes. It writes catalog registrations, agent service registrations and KV entries
- * in equal parts. Each name has a single writer, so a value older than the last acknowledged one
- * also counts as a lost write.
+ * in equal parts. Each name has a single writer. A write therefore counts as lost if its name is
+ * missing, or if the stored value is older than the last acknowledged one.
  */
 final class RegistrationLoad implements AutoCloseable {
     private static final int THREADS = 12;
@@ -87,8 +87,8 @@ final class RegistrationLoad implements AutoCloseable {
     }
 
     /**
-     * Returns descriptions of the acknowledged writes that have been lost, truncated to {@link
-     * #MAX_REPORTED_LOSSES} entries and a total.
+     * Returns descriptions of the acknowledged writes that have been lost. If there are more than
+     * {@link #MAX_REPORTED_LOSSES}, the list is truncated and ends with the total count.
      */
     List<String> missing() throws IOException, InterruptedException {
         var missing = new ArrayList<String>();

@@ -115,8 +115,8 @@ final class RollingReplacementIT {
     /**
      * Starts the cluster, HAProxy and the load.
      *
-     * @param previousReleaseClients the number of client agents that run the previous release, if
-     *     it has been built
+     * @param previousReleaseClients the number of client agents that run the previous release. It
+     *     is ignored if that release has not been built.
      */
     private void start(Cluster.Builder builder, int previousReleaseClients) throws Exception {
         System.out.println("rolling replacement: seed " + seed);
@@ -276,9 +276,9 @@ final class RollingReplacementIT {
     }
 
     /**
-     * Replaces the least recently replaced of these nodes. Nodes take turns because the health
-     * summary reports a node as flapping if it is replaced three times in a minute. Only the node
-     * name and the HTTP API address, which this test uses, are kept.
+     * Replaces the node in this list that was replaced least recently. The new host keeps only the
+     * node name and the HTTP API address, which the test depends on. Nodes take turns because the
+     * health summary reports a node as flapping after three replacements in a minute.
      */
     private void replaceHost(List<Node> nodes) throws IOException {
         Node node = replacementOrder.stream().filter(nodes::contains).findFirst().orElseThrow();

@@ -32,8 +32,8 @@ final class SharedAgentExtension implements ParameterResolver, TestExecutionExce
     }
 
     /**
-     * Returns the shared agent, which runs until this JVM exits. A JUnit store is not used because
-     * it is closed after each test class that Maven runs.
+     * Returns the shared agent, which runs until this JVM exits. The agent is not kept in a JUnit
+     * store, because under Maven that store is closed after each test class.
      */
     private static synchronized AgentProcess shared() {
         AgentProcess shared = agent;

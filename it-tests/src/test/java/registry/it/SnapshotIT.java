@@ -93,8 +93,9 @@ final class SnapshotIT {
     }
 
     /**
-     * After the snapshot is taken, the client agent's host is reinstalled and its service becomes
-     * critical.
+     * The current state of a client agent must override the restored catalog. After the snapshot is
+     * taken, the test simulates a reinstallation of the agent's host, and the agent's service
+     * becomes critical.
      */
     @Test
     void agentStateOverridesRestoredCatalog() throws Exception {
@@ -135,8 +136,9 @@ final class SnapshotIT {
     }
 
     /**
-     * The data directory is world-readable, as a package may create it, and another user has
-     * planted symlinks to capture the snapshot.
+     * Other users must not be able to read secrets. The test makes the data directory
+     * world-readable, as a package installation might. It also plants symlinks with which another
+     * user could capture the snapshot.
      */
     @Test
     void otherUsersCannotReadSecrets() throws Exception {

@@ -63,8 +63,8 @@ final class SteadyLoad implements AutoCloseable {
     }
 
     /**
-     * Returns the failures, excluding those of the first {@code skipped} requests, such as the
-     * requests in flight when a backend was killed.
+     * Returns the failures of all requests after the first {@code skipped}. Use it to ignore
+     * requests that were in flight when a backend was killed.
      */
     Collection<String> failuresAfter(int skipped) {
         return failures.tailMap(skipped, false).values();

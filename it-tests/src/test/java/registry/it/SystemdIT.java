@@ -17,8 +17,8 @@ final class SystemdIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * A script that prints each notification as one line. The JDK does not support Unix datagram
-     * sockets.
+     * A script that prints each notification as one line. It is written in Python because the JDK
+     * does not support Unix datagram sockets.
      */
     private static final String LISTENER =
             """

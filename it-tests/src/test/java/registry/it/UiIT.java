@@ -153,7 +153,10 @@ final class UiIT {
         send("DELETE", "/v1/kv/exact", "");
     }
 
-    /** Rendering every row of a long table would take about 100 MB in the browser. */
+    /**
+     * A long table must render only the rows near the viewport. Rendering every row would use about
+     * 100 MB in the browser.
+     */
     @Test
     void rendersOnlyRowsNearViewport() throws Exception {
         registerExternal(
@@ -286,7 +289,10 @@ final class UiIT {
         browser.click("dialog button", "Close");
     }
 
-    /** Any client with write access to the prefix can store a malformed report. */
+    /**
+     * The UI must tolerate malformed reports, because any client with write access to the KV prefix
+     * can store one.
+     */
     @Test
     void toleratesMalformedHaproxyReports() throws Exception {
         put("/v1/kv/registry-haproxy/bad/text", "no json");

@@ -34,10 +34,10 @@ import org.junit.jupiter.api.Test;
 import registry.common.util.ByteArrays;
 
 /**
- * Attacks the HTTP, DNS, gossip and RPC ports with unauthenticated clients for several minutes. A
- * legitimate client's latency is compared with that on an agent that is not attacked. The increase
- * must be less than one second at the 99th percentile, and less than three seconds at the maximum.
- * Afterward, each agent's resident memory must have grown by less than 32 MiB.
+ * Attacks the HTTP, DNS, gossip and RPC ports with unauthenticated clients for several minutes. The
+ * test measures a legitimate client's latency on the attacked agents and on a baseline agent. The
+ * difference must be less than one second at the 99th percentile, and less than three seconds at
+ * the maximum. Afterward, each agent's resident memory must have grown by less than 32 MiB.
  */
 @Tag("soak")
 final class UnauthenticatedLoadIT {

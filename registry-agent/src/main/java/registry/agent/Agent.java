@@ -56,7 +56,7 @@ import registry.server.Server;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /**
- * The agent process of one node, which owns all components.
+ * The agent process that runs on a node. This class owns all of the agent's components.
  *
  * <p>The constructor creates the components in dependency order, {@link #start} starts them, {@link
  * #leaveCluster} performs a graceful leave, and {@link #close} closes them in reverse order.
@@ -90,8 +90,10 @@ public final class Agent implements AgentControl, AutoCloseable {
     /**
      * Runs an agent and blocks until it shuts down.
      *
-     * @return the exit code: 0 after a graceful leave or a signal, otherwise 1. Consul returns 1
-     *     after a signal, which makes a stopped systemd unit or container appear to have failed.
+     * <p>Unlike Consul, the agent always exits with 0 after a signal. Consul's exit code of 1 makes
+     * a stopped systemd unit or container appear to have failed.
+     *
+     * @return the exit code: 0 after a graceful leave or a signal, otherwise 1
      * @throws ConfigException if the agent cannot start because of its configuration, its data
      *     directory or a port. The message is intended for the user.
      */

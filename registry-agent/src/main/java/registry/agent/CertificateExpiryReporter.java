@@ -25,8 +25,8 @@ import registry.rpc.transport.TransportTls;
 record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
         implements Metrics.Gauges {
     /**
-     * Returns the leaf certificate and the CA certificate that expire first, by member metadata
-     * key.
+     * Returns the earliest-expiring leaf certificate and the earliest-expiring CA certificate. The
+     * map keys are the member metadata keys under which they are announced.
      */
     private Map<String, X509Certificate> earliestExpiring() {
         var earliest = new TreeMap<String, X509Certificate>();

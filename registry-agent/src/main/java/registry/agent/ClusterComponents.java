@@ -58,8 +58,8 @@ final class ClusterComponents {
     private final RetryingServerClient router;
 
     /**
-     * The cluster that a client agent is bound to. Null on a server, whose cluster ID is part of
-     * its Raft state.
+     * Tracks which cluster a client agent belongs to. Null on a server, because a server's cluster
+     * ID is part of its Raft state.
      */
     private final @Nullable ClusterBinding binding;
 
@@ -189,7 +189,10 @@ final class ClusterComponents {
                 ServerRoutes::find);
     }
 
-    /** Clears a client agent's stored cluster ID. Blocks until it is written. */
+    /**
+     * Clears a client agent's stored cluster ID, and blocks until the file has been updated. Does
+     * nothing on a server.
+     */
     void forgetCluster() {
         if (binding != null) {
             binding.forget();
@@ -218,7 +221,10 @@ final class ClusterComponents {
         return datacenters == null ? List.of() : datacenters.members();
     }
 
-    /** Returns the reason if a connection to a remote datacenter is rejected by either side. */
+    /**
+     * Returns the reason why a connection to a remote datacenter was rejected, whether by this
+     * server or by the remote one. Empty if none was rejected.
+     */
     Optional<String> datacenterRejection() {
         return datacenters == null ? Optional.empty() : datacenters.rejectionReason();
     }

@@ -23,8 +23,8 @@ import registry.common.os.DiskIo;
  * that would replace this agent at the next boot, blocked gossip traffic, or a rejected connection
  * to another datacenter.
  *
- * @param thread runs the checks until it is interrupted
- * @param wakeUps ends the pause between two runs early
+ * @param thread the thread that runs the checks until it is interrupted
+ * @param wakeUps the semaphore that is released to run the checks before the next interval
  */
 record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);

@@ -96,8 +96,9 @@ final class NodeStorage {
     }
 
     /**
-     * Opens gossip. Blocks only on a server that must discover the existing members before it can
-     * decide whether to bootstrap a cluster.
+     * Opens the gossip membership, normally in the background. A server with seed addresses but no
+     * stored Raft peers blocks instead, because it must discover the existing members before it
+     * decides whether to bootstrap a cluster.
      */
     GossipMembership join() throws IOException {
         if (recovered != null) {

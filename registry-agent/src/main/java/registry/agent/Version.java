@@ -4,7 +4,10 @@ import registry.common.os.TextFiles;
 
 /** The version of this build. */
 public final class Version {
-    /** The output of {@code registry version}. The first line has the compatible Consul version. */
+    /**
+     * The output of {@code registry version}. The first line names the Consul version that this
+     * build is compatible with.
+     */
     public static final String TEXT = TextFiles.resource(Version.class, "version.txt");
 
     /**

@@ -118,8 +118,9 @@ class ArchitectureTest {
                     .resideInAPackage("org.rocksdb..");
 
     /**
-     * Request-handling code runs on client agents too, so it must not reach into a server's state,
-     * Raft or storage. It may read route constants, and use the classes of {@link #SERVER_FACADE}.
+     * Request-handling code also runs on client agents, so it must not access a server's state,
+     * Raft or storage. The exceptions are route constants and the classes listed in {@link
+     * #SERVER_FACADE}.
      */
     @ArchTest
     static final ArchRule requestHandlingUsesOnlyRoutesAndTheServerFacade =
@@ -161,8 +162,8 @@ class ArchitectureTest {
     }
 
     /**
-     * Returns a rule that forbids subpackages to depend on the given package, whose only job is to
-     * wire them together.
+     * Returns a rule that forbids subpackages from depending on the given parent package. The
+     * parent package exists only to wire its subpackages together.
      */
     private static ArchRule isRoot(String name) {
         return noClasses()

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the Consul unit check on a directory tree with a unit file, the link that enables it, and
- * an executable.
+ * Tests the detection of an enabled Consul systemd unit. The fixture is a directory tree with a
+ * unit file, the symlink that enables the unit, and an executable.
  */
 class HostMonitorTest {
     @TempDir Path root;

@@ -15,7 +15,10 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
-/** The {@code registry acl} subcommands that are not shared by every {@link AclKind}. */
+/**
+ * The {@code registry acl} subcommands other than create, read, update, delete and list. {@link
+ * AclKind} implements those five.
+ */
 final class AclCommands {
     private static final int MAX_BOOTSTRAP_RETRIES = 60;
     private static final long RETRY_DELAY_MILLIS = 500;

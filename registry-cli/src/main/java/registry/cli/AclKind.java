@@ -118,8 +118,8 @@ enum AclKind {
 
     /**
      * Copies the fields that the update preserves from the existing object into {@code body}. A
-     * token keeps each field unless a flag replaces it. A policy or role is merged with the
-     * existing one unless {@code -no-merge} is set.
+     * token keeps each field unless a flag replaces it. A policy or role keeps its existing fields
+     * unless {@code -no-merge} is set.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         Map<String, List<String>> lists =

@@ -181,11 +181,11 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Sends a GET request and prints the response, as JSON if {@code -format=json} is set and
-     * otherwise with {@code formatter}.
+     * Sends a GET request and prints the response. The response is printed as JSON if {@code
+     * -format=json} is set, and is otherwise passed to {@code formatter}.
      *
-     * @param path the API path, optionally followed by a JSON pointer that selects a part of the
-     *     response, as in {@code /v1/agent/self#/Stats}
+     * @param path the API path. It may end with {@code #} and a JSON pointer that selects a part of
+     *     the response, as in {@code /v1/agent/self#/Stats}.
      */
     void show(String errorPrefix, String path, Consumer<JsonNode> formatter) {
         String[] parts = path.split("#", 2);
@@ -304,7 +304,8 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Returns the response if its status is 200. Otherwise fails, with advice for common errors.
+     * Returns the response if its status is 200. Otherwise throws a {@code CommandException}, whose
+     * message includes advice for common errors.
      */
     Response requireOk(String errorPrefix, Response response) {
         if (response.status() != 200) {

@@ -1,10 +1,13 @@
 package registry.cli;
 
-/** Runs common commands in one JVM, which then writes the AOT cache that speeds up CLI startup. */
+/**
+ * The training run for the JVM's ahead-of-time (AOT) cache, which speeds up CLI startup. It runs
+ * common commands in one JVM, and the JVM then writes the cache.
+ */
 final class AotTrainingMain {
     private AotTrainingMain() {}
 
-    /** Runs each argument as a command line whose words are separated by spaces. */
+    /** Splits each argument at spaces and runs it as a command line. */
     public static void main(String[] lines) {
         for (String line : lines) {
             Main.run(line.split(" ", -1));

@@ -193,7 +193,10 @@ final class AuthMethodCommands {
         return ids.getFirst();
     }
 
-    /** Returns the fields that an update keeps unless a flag replaces them. */
+    /**
+     * Returns the object to which an update applies its flags: the existing object, or an empty one
+     * if {@code -no-merge} is set.
+     */
     private static ObjectNode updateBase(JsonNode existing, Flags flags) {
         return flags.isOn("no-merge") ? Json.mapper().createObjectNode() : (ObjectNode) existing;
     }

@@ -83,8 +83,8 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
                 "bc:critical=ca:false",
                 "ku:critical=digitalSignature,keyEncipherment",
                 "eku=" + uses,
-                // Set subjectAltName by its OID, because keytool rejects DNS names with
-                // underscores, which datacenter names may contain.
+                // Set subjectAltName by its OID to bypass keytool's validation. Datacenter names
+                // may contain underscores, and keytool rejects underscores in DNS names.
                 "2.5.29.17=" + HexFormat.of().formatHex(der(0x30, alternatives.toByteArray())));
     }
 

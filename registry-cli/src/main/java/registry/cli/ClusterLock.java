@@ -3,10 +3,11 @@ package registry.cli;
 /** A distributed lock in the KV store, compatible with the locks of Consul's client libraries. */
 interface ClusterLock {
     /**
-     * Blocks until the lock is acquired. Interrupting a virtual thread cancels the wait.
+     * Blocks until the lock is acquired. To be able to cancel the wait by interruption, call this
+     * method on a virtual thread.
      *
-     * @throws CommandException if the state of the lock is unknown or the key is used for another
-     *     purpose
+     * @throws CommandException if the state of the lock cannot be determined, or if the key is used
+     *     for another purpose
      */
     void acquire() throws InterruptedException;
 

@@ -13,10 +13,10 @@ import registry.common.client.UrlQuery;
 import registry.common.os.TextFiles;
 
 /**
- * The {@code registry completion} command. Each shell's script only passes the command line to
- * {@code registry completion -suggest}, so all shells offer the same completions. Service, node and
- * key names are fetched from the agent with the address, token and TLS settings of the command
- * being typed.
+ * The {@code registry completion} command. The script for each shell delegates to {@code registry
+ * completion -suggest}, so all shells offer the same completions. Service, node and key names are
+ * fetched from the agent. These queries use the address, token and TLS settings of the command that
+ * the user is typing.
  */
 final class CompletionCommand {
     private static final List<String> SHELLS = List.of("bash", "fish", "zsh");
@@ -146,7 +146,10 @@ final class CompletionCommand {
         return query(path, new UrlQuery()).valueStream().map(entry -> entry.path(field).asText());
     }
 
-    /** Returns the keys that start with {@code prefix}, truncated after the next slash. */
+    /**
+     * Returns the keys that start with {@code prefix}. Each key is cut off after the first slash
+     * that follows the prefix, like a directory name.
+     */
     private Stream<String> keys(String prefix) {
         var parameters = new UrlQuery().add("keys", "").add("separator", "/");
         return query(KvCommands.path(prefix), parameters).valueStream().map(JsonNode::asText);

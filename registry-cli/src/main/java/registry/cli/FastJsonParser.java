@@ -9,9 +9,10 @@ import java.util.HexFormat;
 import registry.api.json.Json;
 
 /**
- * A JSON parser for agent responses that starts faster than Jackson's. Jackson loads {@link
- * java.math.BigDecimal}, whose initializer computes the 65,536th power of five and takes 50 ms of a
- * command's 160 ms. Fractions, numbers beyond 64 bits and invalid input fall back to Jackson.
+ * A JSON parser for agent responses that starts faster than Jackson. Jackson loads {@link
+ * java.math.BigDecimal}, whose static initializer takes 50 ms of the 160 ms that a command runs.
+ * This parser falls back to Jackson for floating-point numbers, integers beyond 64 bits and invalid
+ * input.
  */
 final class FastJsonParser {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;

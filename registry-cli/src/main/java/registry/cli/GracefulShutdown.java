@@ -6,7 +6,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Lets a command clean up when the process receives a termination signal. The command's thread is
- * interrupted, and the JVM's exit is delayed until this object is closed.
+ * interrupted, and the JVM's exit is delayed until this object is closed or a timeout expires.
  */
 final class GracefulShutdown implements AutoCloseable {
     private final CountDownLatch done = new CountDownLatch(1);

@@ -29,7 +29,7 @@ final class HealthCommands {
 
     private HealthCommands() {}
 
-    /** Prints the health summary and exits with a code for monitoring systems. */
+    /** Prints the health summary and exits with a Nagios-compatible exit code. */
     static void status(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error querying cluster health";
         JsonNode summary;

@@ -156,8 +156,8 @@ record HealthFormatter(ZonedDateTime now) {
     }
 
     /**
-     * Formats a timestamp with {@code format}, whose arguments are the local time and the age.
-     * Returns "" if the timestamp is missing or null.
+     * Formats a timestamp. The format string receives two arguments: the local time and the time
+     * elapsed since then. Returns "" if the timestamp is missing or null.
      */
     private String formatTime(String format, JsonNode time) {
         if (time.asText("").isEmpty()) {

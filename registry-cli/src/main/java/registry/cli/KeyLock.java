@@ -4,9 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import registry.common.client.UrlQuery;
 
-/** An exclusive lock, held by the session that has acquired its key. */
+/** An exclusive lock on one KV key. The session that has acquired the key holds the lock. */
 record KeyLock(LockSession session, String path) implements ClusterLock {
-    /** The KV flags value by which Consul clients recognize a lock key: 0x2ddccbc058a50c18. */
+    /**
+     * The value of the KV {@code Flags} field that marks a lock key for Consul clients:
+     * 0x2ddccbc058a50c18.
+     */
     static final String FLAGS = "3304740253564472344";
 
     /** The polling interval while a lock-delay is in effect. */

@@ -294,7 +294,10 @@ final class KvCommands {
                 .orElse("");
     }
 
-    /** Streams the entries under a prefix, which may not fit in memory together. */
+    /**
+     * Streams the entries under a prefix one at a time, because the whole response may not fit in
+     * memory.
+     */
     private static void forEachEntry(
             AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
         Response response =

@@ -35,8 +35,8 @@ final class LockCommand {
     private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
 
     /**
-     * The minimum for {@code -timeout}. It leaves enough time to acquire a free lock even if the
-     * user's timeout is shorter than a request.
+     * The lower bound for {@code -timeout}. A shorter timeout could expire before the request
+     * completes, even if the lock is free.
      */
     private static final Duration MIN_ACQUIRE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -151,7 +151,7 @@ final class LockCommand {
 
     /**
      * Runs the child while monitoring the lock. Returns 2 if the child cannot be started or exits
-     * with an error. Returns 0 if it succeeds or this command terminates it.
+     * with an error. Returns 0 if the child succeeds, or if this command terminates the child.
      */
     private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
             throws InterruptedException {
@@ -197,8 +197,8 @@ final class LockCommand {
     }
 
     /**
-     * Starts a thread that terminates the child when {@code wait} returns. Interrupting the thread
-     * cancels it.
+     * Starts a thread that terminates the child when {@code wait} returns. Interrupting that thread
+     * cancels the wait and leaves the child running.
      */
     private Thread terminateAfter(Wait wait, String cause) {
         return Thread.startVirtualThread(() -> {

@@ -14,8 +14,9 @@ import registry.common.client.UrlQuery;
 /** The session that holds a lock. It is renewed in the background until it is closed. */
 final class LockSession implements AutoCloseable {
     /**
-     * The session's TTL. It equals the default lock-delay, which starts when the servers consider
-     * this node failed.
+     * The session's TTL. It equals the default lock-delay. If the servers invalidate the session
+     * early because this node has failed, the lock therefore stays unavailable for at least one
+     * TTL.
      */
     private static final Duration TTL = Duration.ofSeconds(15);
 
@@ -25,8 +26,8 @@ final class LockSession implements AutoCloseable {
     static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
-     * How long renewals may fail before the child is terminated. It leaves enough time for the
-     * child to exit before the TTL expires.
+     * How long renewals may keep failing before the child is terminated. This timeout leaves the
+     * child enough time to exit before the TTL expires.
      */
     static final Duration RENEWAL_TIMEOUT = TTL.minus(KILL_GRACE_PERIOD).minusSeconds(1);
 
@@ -55,7 +56,7 @@ final class LockSession implements AutoCloseable {
     /**
      * Creates a session and starts renewing it.
      *
-     * @param retries the number of consecutive failed reads to retry before a held lock is
+     * @param retries how many times in a row a failed read is retried before a held lock is
      *     considered lost
      * @param bindToNode whether the session is invalidated when its node fails. This is safe only
      *     for exclusive locks, because semaphores are not protected by a lock-delay.
@@ -100,7 +101,8 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * Blocks until renewals have failed for so long that another client may soon acquire the lock.
+     * Blocks until no renewal has succeeded for {@code RENEWAL_TIMEOUT}. At that point the session
+     * may soon expire, and another client could acquire the lock.
      */
     void awaitRenewalOverdue() throws InterruptedException {
         long remaining = RENEWAL_TIMEOUT.toNanos();

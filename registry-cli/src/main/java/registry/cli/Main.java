@@ -144,8 +144,8 @@ public final class Main {
     }
 
     /**
-     * Returns a command for a Consul feature that is not supported. It sends the request anyway,
-     * and prints the agent's error or the names in the response.
+     * Returns a command for an unsupported Consul feature. The command still sends its request. It
+     * prints the agent's error or, if the request succeeds, the names of the returned entries.
      *
      * @param required the name of a required flag, or "" if there is none
      * @param path the API path; if it ends with a slash, the value of the required flag is appended
@@ -173,7 +173,8 @@ public final class Main {
     /**
      * Creates the CLI.
      *
-     * @param program the name shown in help texts, which is "consul" when invoked through that link
+     * @param program the name shown in help texts. It is "consul" if the CLI was invoked through a
+     *     symlink with that name.
      */
     Main(Terminal terminal, String program) {
         this.terminal = terminal;
@@ -191,8 +192,8 @@ public final class Main {
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
         }
         int code = run(args);
-        // Avoid System.exit if possible. It searches all jars for a logger, which takes longer
-        // than a request to the agent.
+        // Avoid System.exit if possible. It scans all jars for a logger, and that scan takes
+        // longer than a request to the agent.
         if (code != 0 || Thread.activeCount() > 1) {
             System.exit(code);
         }
@@ -262,7 +263,8 @@ public final class Main {
             terminal.println(COMMANDS.usage(program, group));
             return 0;
         }
-        // The help of an unsupported group explains why the subcommand does not exist.
+        // For a group that exists only for Consul compatibility, print the full help. It explains
+        // why the subcommand is unavailable.
         if (first.isEmpty() || COMPATIBILITY_COMMANDS.contains(group)) {
             terminal.printError(COMMANDS.usage(program, group));
         } else {

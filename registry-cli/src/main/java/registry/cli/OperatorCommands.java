@@ -111,7 +111,10 @@ final class OperatorCommands {
                 });
     }
 
-    /** Prints one line per label. The field name is the label without spaces. */
+    /**
+     * Prints one line per label. Each value is read from the JSON field whose name is the label
+     * with its spaces removed.
+     */
     private static void printFields(
             Terminal terminal, String format, JsonNode object, String... labels) {
         for (String label : labels) {

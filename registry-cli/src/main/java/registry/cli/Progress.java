@@ -6,8 +6,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A status line on standard error for a long operation. It is only shown on a terminal, appears
- * after one second, and is erased when it is closed.
+ * A status line on standard error for a long-running operation. The line is shown only on a
+ * terminal. It appears after one second and is erased when this object is closed.
  */
 final class Progress implements AutoCloseable {
     private static final Duration INITIAL_DELAY = Duration.ofSeconds(1);
@@ -38,7 +38,8 @@ final class Progress implements AutoCloseable {
 
     /**
      * Starts the status line for an operation that writes to standard output while it runs. The
-     * line is only shown if that output is redirected, because the two would overwrite each other.
+     * line is shown only if standard output is redirected. On a terminal, the line and the output
+     * would overwrite each other.
      */
     static Progress startIfOutputRedirected(Terminal terminal, Supplier<String> status) {
         return new Progress(terminal.err(), terminal.isErrTty() && !terminal.isOutTty(), status);

@@ -10,14 +10,17 @@ import registry.api.json.Json;
 import registry.common.client.UrlQuery;
 
 /**
- * A lock with a limited number of holders. Each contender acquires a key named after its session
- * under the prefix. The {@code .lock} key lists the holders and is updated with check-and-set. A
- * holder whose contender key is gone is ignored.
+ * A lock with a limited number of holders. Each contender acquires its own key under the prefix,
+ * named after its session ID. The {@code .lock} key lists the holders and is updated with
+ * check-and-set. A listed holder is ignored if it no longer holds its contender key.
  *
  * @param prefix the KV prefix, ending with a slash
  */
 record SemaphoreLock(LockSession session, String prefix, int limit) implements ClusterLock {
-    /** The KV flags value by which Consul clients recognize semaphore keys: 0xe0f69a2baa414de0. */
+    /**
+     * The value of the KV {@code Flags} field that marks semaphore keys for Consul clients:
+     * 0xe0f69a2baa414de0.
+     */
     static final String FLAGS = "16210313421097356768";
 
     private String lockPath() {

@@ -12,8 +12,9 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
- * Builds the output of {@code registry why}: the problems of one service as {@code registry status}
- * shows them, related recent changes, and the status of the service in each HAProxy.
+ * Builds the output of {@code registry why}. The output has three parts: the problems of one
+ * service in the format of {@code registry status}, related recent changes, and the status of the
+ * service in each HAProxy.
  *
  * @param service the name of the service
  * @param summary the response of {@code /v1/health/summary?service=NAME}
@@ -54,8 +55,8 @@ record ServiceDiagnosis(
 
     /**
      * Returns the state of the service, using the state names of the health summary. A service
-     * without instances is down if the health history has entries for it. It is unknown if there
-     * are no entries or if ACLs may hide its instances.
+     * without instances is {@code down} if it appears in the health history. It is {@code unknown}
+     * if it does not appear there, or if ACLs may be hiding its instances.
      */
     String state() {
         JsonNode problem = serviceProblem();
@@ -91,7 +92,10 @@ record ServiceDiagnosis(
         return json;
     }
 
-    /** Returns the summary's entry for the service, or a missing node if it has no instances. */
+    /**
+     * Returns the summary's entry for the service, or Jackson's {@code MissingNode} if the service
+     * has no instances.
+     */
     private JsonNode serviceProblem() {
         return summary.path("Problems")
                 .valueStream()
@@ -138,8 +142,8 @@ record ServiceDiagnosis(
     }
 
     /**
-     * Returns the changes that happened on the failing check's node in the ten minutes before the
-     * failure. Recoveries and changes of the check itself are omitted.
+     * Returns up to three changes from the ten minutes before a check failed, limited to that
+     * check's node. Recoveries and changes of the failing check itself are omitted.
      */
     private List<String> earlierChanges(JsonNode cause) {
         String since = cause.path("Since").asText("");

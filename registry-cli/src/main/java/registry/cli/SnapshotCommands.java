@@ -133,8 +133,8 @@ final class SnapshotCommands {
     }
 
     /**
-     * Converts a server's internal Raft snapshot, which has a different format and additional data,
-     * to a snapshot archive.
+     * Converts a server's internal Raft snapshot to a snapshot archive. The internal snapshot has a
+     * different format and contains additional data.
      */
     private static void convert(Path raftSnapshot, OutputStream out) throws IOException {
         State state;

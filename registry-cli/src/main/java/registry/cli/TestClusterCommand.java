@@ -38,16 +38,16 @@ import registry.server.config.AclConfig;
  */
 final class TestClusterCommand {
     /**
-     * The environment variable that holds the cluster's directory. It identifies the processes of
-     * the agents and their checks.
+     * The environment variable that holds the cluster's directory. The supervisor script uses this
+     * variable to find the agents and their check processes.
      */
     static final String DIRECTORY_VARIABLE = "REGISTRY_TEST_CLUSTER";
 
     /**
-     * The supervisor script. It creates the cluster's directory and prints its path. It then reads
-     * process IDs from standard input and sends them SIGCONT. When this JVM exits for any reason,
-     * the script kills the agents and their checks and deletes the directory. An agent that is
-     * still starting then fails because its configuration is gone.
+     * The supervisor script. It creates the cluster's directory and prints the path. It then reads
+     * process IDs from standard input and sends SIGCONT to those processes. When this JVM exits for
+     * any reason, the script kills the agents and their check processes and deletes the directory.
+     * An agent that is still starting at that point exits because its configuration file is gone.
      */
     private static final String SUPERVISOR_SCRIPT =
             """
@@ -163,9 +163,9 @@ final class TestClusterCommand {
     }
 
     /**
-     * Finds {@code count} consecutive free ports below the ephemeral range, and returns a listener
-     * on the preceding port. Ports are allocated in blocks of 100, and this listener prevents other
-     * test clusters from using the same block.
+     * Reserves {@code count} consecutive free ports below the ephemeral range. Ports are allocated
+     * in blocks of 100. The returned listener occupies the first port of the block to keep other
+     * test clusters from using the block. The reserved ports directly follow the listener's port.
      */
     private static ServerSocket claimPorts(int count) throws IOException {
         InetAddress loopback = InetAddress.getLoopbackAddress();

@@ -112,7 +112,10 @@ record TlsCommands(Path directory) {
         return Duration.ofDays(days);
     }
 
-    /** Appends the lowest number for which neither a certificate file nor a key file exists. */
+    /**
+     * Returns {@code stem} followed by the lowest number that no existing certificate or key file
+     * uses.
+     */
     private String freePrefix(String stem) {
         int number = 0;
         while (Files.exists(certificate(stem + number)) || Files.exists(key(stem + number))) {

@@ -63,7 +63,7 @@ final class CommandLine implements AutoCloseable {
         return this;
     }
 
-    /** Delays each response until the command has written a text to standard error. */
+    /** Delays each response until the command has written the given text to standard error. */
     CommandLine respondAfterError(String text) {
         awaitedError = text;
         return this;
@@ -99,8 +99,8 @@ final class CommandLine implements AutoCloseable {
                 responses.getOrDefault(request, new StubResponse(404, "unexpected " + request));
         byte[] bytes = response.body().getBytes(StandardCharsets.UTF_8);
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
-        // Unlike an agent, the JDK's server closes the connection on request without sending this
-        // header.
+        // An agent sends this header when the client asks it to close the connection. The JDK's
+        // server does not, so add the header here.
         exchange.getResponseHeaders().add("Connection", "close");
         exchange.sendResponseHeaders(response.status(), bytes.length == 0 ? -1 : bytes.length);
         exchange.getResponseBody().write(bytes);

@@ -296,7 +296,10 @@ class MainTest {
 
     // Usage errors.
 
-    /** Scripts written for Consul pass flags that are not defined here. */
+    /**
+     * The command must suggest alternatives even if it is given Consul's {@code snapshot agent}
+     * flags, which this CLI does not define.
+     */
     @Test
     void snapshotAgentSuggestsAlternatives() {
         var result = line.run("snapshot", "agent", "-interval=1h", "-local-path=/backups");

@@ -136,7 +136,9 @@ class OutputTest {
 
     @Test
     void showsNoProgressWithoutTerminal() {
-        // The export, which does have a terminal, lasts until after progress would appear.
+        // Run an export on a terminal as a timing reference. It does not finish until its own
+        // progress line has been drawn, so the progress line without a terminal has had enough
+        // time to appear.
         var terminal = new Terminal(System.in, System.out, System.err, Map.of(), false, false);
         var wasDrawn = new AtomicBoolean();
         try (var _ = Progress.start(terminal, () -> String.valueOf(wasDrawn.getAndSet(true)))) {

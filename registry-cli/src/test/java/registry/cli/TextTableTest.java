@@ -12,8 +12,8 @@ class TextTableTest {
     }
 
     /**
-     * Service names are untrusted. With quadratic whitespace trimming, this name would take hours
-     * to format.
+     * Formatting must take linear time, because service names are untrusted. With quadratic
+     * whitespace trimming, this name would take hours to format.
      */
     @Test
     void formatsLongRunOfSpacesInLinearTime() {

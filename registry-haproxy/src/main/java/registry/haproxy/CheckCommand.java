@@ -63,8 +63,8 @@ final class CheckCommand {
         }
         boolean hasRuleFilters = baseConfig.publish().stream().anyMatch(rule -> rule.has("filter"));
         try {
-            // Query the registry, which validates the filter expressions. This also logs a warning
-            // for each service without healthy instances.
+            // Query the registry so that it validates the filter expressions. The query also logs
+            // a warning for each service without healthy instances.
             CatalogWatches.fetch(hasRuleFilters ? config : baseConfig);
             return 0;
         } catch (IOException e) {

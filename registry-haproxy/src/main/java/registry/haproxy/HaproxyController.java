@@ -134,9 +134,9 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Runs the reconciler. An unexpected error, such as running out of memory, normally stops the
-     * controller and leaves HAProxy running. A supervised HAProxy would stop with the controller,
-     * so in that case the reconciler is restarted instead.
+     * Runs the reconciler. After an unexpected error, such as running out of memory, the controller
+     * normally stops and leaves HAProxy running. If the controller supervises HAProxy, stopping
+     * would also stop HAProxy, so the reconciler is restarted instead.
      */
     private void runReconciler() {
         do {

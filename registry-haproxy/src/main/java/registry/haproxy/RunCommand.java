@@ -33,8 +33,8 @@ final class RunCommand {
                 config.services().size(),
                 config.agents());
         controller.join();
-        // This is reached after a reconciler failure. On a signal, the shutdown hook sets the exit
-        // code.
+        // This exit code applies when the reconciler has failed. When a signal stops the process,
+        // the shutdown hook sets the exit code.
         return HaproxyMain.EXIT_FAILURE;
     }
 

@@ -54,8 +54,8 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * This happens when an instance restarts with a new ID while its old registration is in
-     * maintenance.
+     * Two registrations share an address when an instance restarts with a new ID while its old
+     * registration is in maintenance.
      */
     @Test
     void prefersActiveRegistrationWhenAddressesCollide() throws Exception {
@@ -78,7 +78,10 @@ final class ControllerFaultTest extends ControllerFixture {
         }
     }
 
-    /** Other processes may reuse the ports of deregistered instances immediately. */
+    /**
+     * HAProxy must stop sending traffic to deregistered instances, because other processes may
+     * reuse their ports immediately.
+     */
     @Test
     void stopsServingServicesDeregisteredTogether() throws Exception {
         try (var one = new BackendServer("one")) {
@@ -418,7 +421,10 @@ final class ControllerFaultTest extends ControllerFixture {
                 == 0;
     }
 
-    /** The kernel still accepts connections for a stopped process, but no reply arrives. */
+    /**
+     * The controller must time out and report a problem when HAProxy is stopped with SIGSTOP. The
+     * kernel still accepts connections for the process, but no reply arrives.
+     */
     @Test
     void reportsFrozenHaproxy() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);

@@ -162,7 +162,10 @@ abstract class ControllerFixture {
         await().atMost(30, SECONDS).ignoreExceptions().until(() -> server(port), condition);
     }
 
-    /** Waits for a server in the state file that haproxy.cfg refers to. */
+    /**
+     * Waits until the server with this port satisfies {@code condition} in the state file that
+     * haproxy.cfg refers to.
+     */
     void awaitSavedState(int port, Predicate<Slot> condition) {
         await().atMost(30, SECONDS)
                 .ignoreExceptions()

@@ -37,7 +37,8 @@ final class ControllerReloadTest extends ControllerFixture {
             reload();
             registry.put("web", "w1", "127.0.0.1", two.port());
             awaitServing(two.port());
-            // The server on the old port is no longer a registered instance.
+            // The instance on the old port still responds but is no longer registered, so the idle
+            // clients must reach the new one.
             for (Socket client : clients) {
                 assertThat(request(client, "/", "")).startsWith("HTTP/1.1 200").endsWith("two");
                 client.close();
@@ -126,8 +127,9 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     /**
-     * The test covers connections to a former primary and to an instance whose drain time has
-     * passed.
+     * Covers two services. The connections of {@code db} must be closed immediately, because it
+     * uses {@code on-marked-down shutdown-sessions}. Those of {@code drained} must be closed when
+     * its drain time has passed.
      */
     @Test
     void closesOldWorkerConnectionsToRemovedInstance() throws Exception {
@@ -177,7 +179,8 @@ final class ControllerReloadTest extends ControllerFixture {
                 reload();
                 registry.remove("web", "w1");
                 await().atMost(15, SECONDS).until(() -> !file().contains(":" + one.port() + " "));
-                // After this reload, only the first worker knows the instance.
+                // After this reload, only the oldest worker still has a server for the removed
+                // instance.
                 reload();
                 controller.detach();
                 start(service);
@@ -187,7 +190,10 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
-    /** Red Hat's default configuration has a stats socket without {@code level admin}. */
+    /**
+     * The controller must keep updating servers when the user's stats socket lacks {@code level
+     * admin}, as in Red Hat's default configuration. It must not raise the level of that socket.
+     */
     @Test
     void statsSocketWithoutAdminLevelDoesNotStopUpdates() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);

@@ -39,7 +39,8 @@ final class FrozenWorkerTest extends ControllerFixture {
                                         && loadedVersion() > 0);
             }
 
-            // This is the first worker that registry-haproxy queries.
+            // Freeze the old worker that registry-haproxy queries first. The other old worker must
+            // still be processed.
             long frozen = processes().old().iterator().next();
             signal("-STOP", frozen);
             try {
@@ -64,7 +65,9 @@ final class FrozenWorkerTest extends ControllerFixture {
         }
     }
 
-    /** Returns a connection that has reached an instance. */
+    /**
+     * Opens a connection through HAProxy, and returns it once the writer has started to respond.
+     */
     private Socket connectToWriter() throws Exception {
         var client = new Socket(InetAddress.getLoopbackAddress(), frontend);
         client.setSoTimeout(40_000);

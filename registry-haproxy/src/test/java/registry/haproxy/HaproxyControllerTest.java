@@ -136,8 +136,8 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     /**
-     * A new service is served within seconds, and no request to another service fails, even if
-     * malicious names are registered too.
+     * A newly tagged service must be served within seconds, even if services with malicious names
+     * are registered too. Requests to the existing service must not fail meanwhile.
      */
     @Test
     void publishesTaggedServices() throws Exception {
@@ -146,7 +146,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                 publish:
                   - {tag: public, frontend: entrance, host: "{name}.example.org", balance: leastconn}
                 """;
-        // A user-written section already uses the backend name of one service.
+        // A user-written section already has the backend name that the service "taken" would get.
         String text =
                 text(web(""))
                                 .replace(
@@ -177,7 +177,8 @@ final class HaproxyControllerTest extends ControllerFixture {
                                                 "%[src]: name is not a valid"));
                 load.close();
                 assertThat(load.failures()).isEmpty();
-                // The stopped frontends of the old worker must not be reported.
+                // After a reload, the old worker's frontends are stopped. The status must not
+                // report them as a problem.
                 assertThat(status()).doesNotContain(" is not accepting connections: ");
             }
             assertThat(httpGet(sharedFrontend, "hidden.example.org", "/"))

@@ -189,8 +189,8 @@ class HaproxyMainTest {
     }
 
     /**
-     * The controller runs as a separate process, and must handle signals even if its parent ignores
-     * them.
+     * The controller runs as a separate process. It must handle SIGHUP and SIGUSR1 even if its
+     * parent process had set them to be ignored.
      */
     @Test
     void reloadsOnSighupAndStopsHaproxyOnSigterm() throws Exception {

@@ -61,7 +61,10 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
-    /** With one slot, the replica is added by a reload. */
+    /**
+     * The {@code slots: 1} case leaves no free slot, so the replica is added by a reload instead of
+     * through the runtime API.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"mode: tcp", "servers: dynamic", "mode: tcp, slots: 1"})
     void newInstanceGetsNoTrafficUntilItsCheckPasses(String settings) throws Exception {
@@ -177,7 +180,10 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
-    /** A reload can read haproxy.cfg before a change and its state file after the change. */
+    /**
+     * A reload can read haproxy.cfg before an instance changes, and the state file afterward. Each
+     * server must still get the address from the haproxy.cfg that was read.
+     */
     @Test
     void savedStateNeverChangesTheAddressOfAServer() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);

@@ -55,8 +55,8 @@ final class RecipesTest {
     private static final String PUBLISHED_SERVICE = "published";
 
     /**
-     * The executor for the recipes, which mostly wait and so can run with more parallelism than
-     * other tests.
+     * The executor for the recipes. They spend most of their time waiting, so more of them can run
+     * in parallel than is usual for tests.
      */
     @AutoClose private final ExecutorService runs = Executors.newFixedThreadPool(6);
 

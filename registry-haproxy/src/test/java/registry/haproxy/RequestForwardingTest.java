@@ -102,8 +102,8 @@ final class RequestForwardingTest extends ControllerFixture {
     }
 
     /**
-     * The clients send requests during the reload. The table has no peers, and HAProxy has only
-     * just started.
+     * Clients must stay with their server while they send requests during a reload. The stick table
+     * has no peers section, and the reload is requested shortly after HAProxy has started.
      */
     @Test
     void stickTableEntriesSurviveAReload() throws Exception {

@@ -44,7 +44,8 @@ final class TrafficSplitTest extends ControllerFixture {
             awaitCanaryPercent(5);
 
             try (var load = new LoadClient(frontend, 200)) {
-                // Each switch sets the weight of every server that is in use to 0.
+                // Each switch moves all traffic to the other subset, so every server that was
+                // receiving requests gets weight 0.
                 for (int percent : new int[] {100, 0, 100, 0}) {
                     controller.updateConfig(config(split(percent)));
                     awaitCanaryPercent(percent);

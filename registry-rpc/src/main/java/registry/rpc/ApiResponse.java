@@ -91,7 +91,8 @@ public record ApiResponse(
     }
 
     /**
-     * Returns whether a header such as {@code Accept} lists a value without {@code q=0}.
+     * Returns whether a header such as {@code Accept} lists the given value. A value with {@code
+     * q=0} counts as not listed.
      *
      * @param header the header's value, or null if it is absent
      * @param value the media type or encoding, in lowercase
@@ -146,7 +147,10 @@ public record ApiResponse(
                         queryMeta.filtered, other, queryMeta.leader, queryMeta.lastContactMillis));
     }
 
-    /** Returns false if the status is 404, as for a missing key or a prefix without keys. */
+    /**
+     * Returns whether the status is anything other than 404. For example, a KV read returns 404 if
+     * the key does not exist or no key has the requested prefix.
+     */
     public boolean found() {
         return status != 404;
     }

@@ -14,13 +14,13 @@ import registry.common.limit.ClientQuota;
 /**
  * A handoff between the thread that generates a streaming body and an RPC client that fetches it
  * one chunk at a time. The writer stays one chunk ahead of the client, which provides backpressure.
- * It times out after two minutes without a fetch, because the body keeps a version of the state in
- * memory.
+ * The writer times out if the client fetches nothing for two minutes, because an unfinished body
+ * keeps an old version of the state in memory.
  */
 public final class ChunkWriter {
     /**
-     * A part of the body. An empty chunk that is not the last means that the client should fetch
-     * again.
+     * A part of the body. If a chunk is empty and {@code last} is false, no data is ready yet and
+     * the client should fetch again.
      */
     public record Chunk(byte[] bytes, boolean last) {}
 

@@ -20,7 +20,7 @@ public interface Datacenters {
     }
 
     /**
-     * Returns the error that explains why {@link #names} may be incomplete, or null if it is
+     * Returns the error that explains why {@link #names} may be incomplete, or null if the list is
      * complete.
      */
     default @Nullable ApiException discoveryError() {

@@ -13,7 +13,10 @@ public enum Freshness {
 
     private static final long MAX_CURRENT_AGE_MILLIS = 3_000;
 
-    /** The last contact value of a server that has not caught up with a leader since it started. */
+    /**
+     * The value of {@code lastContactMillis} for a server that has not caught up with a leader
+     * since it started.
+     */
     public static final long NEVER = Long.MAX_VALUE;
 
     /** Classifies the time since a server was last known to be up to date with its leader. */

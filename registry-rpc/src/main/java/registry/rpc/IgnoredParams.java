@@ -6,8 +6,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * The names of the URL parameters that an agent has dropped from a write because its version of the
- * route does not declare them.
+ * The names of the URL parameters that an agent has dropped from a write. An agent drops every
+ * parameter that its version of the route does not declare.
  *
  * <p>Like Consul, the agent ignores unknown parameters. It cannot tell a harmless parameter from
  * one that a newer version has introduced, so it reports the names to the leader. The leader
@@ -18,9 +18,9 @@ public final class IgnoredParams {
     public static final String PARAM = "_ignored";
 
     /**
-     * The pattern that all parameter names of write routes match. Names that do not match are not
-     * reported. A URL has at most 1,000 parameters, so this pattern also bounds the size of the
-     * list.
+     * The syntax of a parameter name on a write route. Other names cannot belong to any route and
+     * are not reported. A URL has at most 1,000 parameters, so limiting the length of a name also
+     * limits the size of the list.
      */
     private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
 

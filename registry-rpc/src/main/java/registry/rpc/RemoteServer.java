@@ -26,7 +26,9 @@ import registry.rpc.transport.PeerDialer;
  * handles retries. This class is thread-safe.
  */
 public final class RemoteServer implements RpcTarget, AutoCloseable {
-    /** The margin that is added to a request's processing time to obtain its timeout. */
+    /**
+     * The margin that is added to a request's maximum processing time when its timeout is computed.
+     */
     private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
     private static final long WRITE_TIMEOUT_MILLIS = 30_000;
@@ -220,8 +222,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Converts a transport-level rejection to an API error. A rejected request was not processed,
-     * unless the rejection is for an oversized response.
+     * Converts a transport-level rejection to an API error. A rejection normally means that the
+     * request was not processed. The exception is a rejection because the response was too large.
      */
     private ApiException rejectionError(PeerConnection.RequestRejectedException rejection) {
         return rejection.isOverloaded()

@@ -5,12 +5,15 @@ package registry.rpc;
  *
  * @param client a random ID that the sending process generates at startup
  * @param number the sequence number of the write within that client, starting at 1
- * @param oldest the lowest sequence number that is still pending on the client. Results of earlier
- *     writes may be discarded, and earlier writes are rejected.
+ * @param oldest the lowest sequence number that is still pending on the client. The state machine
+ *     rejects writes with lower numbers and may discard their stored results.
  * @param isRetry whether an earlier attempt has an unknown outcome and may still reach the log
  */
 public record RequestId(String client, long number, long oldest, boolean isRetry) {
-    /** The maximum distance between a client's newest write and its oldest pending one. */
+    /**
+     * The size of the deduplication window. The sequence numbers of a client's pending writes
+     * differ by less than this value.
+     */
     public static final int WINDOW = 1024;
 
     /** Creates the ID of a first attempt. */
@@ -18,7 +21,10 @@ public record RequestId(String client, long number, long oldest, boolean isRetry
         this(client, number, oldest, false);
     }
 
-    /** Returns this ID for an attempt that follows one with an unknown outcome. */
+    /**
+     * Returns a copy that is marked as a retry. It is used after an attempt with an unknown
+     * outcome.
+     */
     public RequestId asRetry() {
         return new RequestId(client, number, oldest, true);
     }

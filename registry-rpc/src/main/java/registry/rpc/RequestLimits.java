@@ -9,7 +9,7 @@ import registry.api.json.Strings;
 
 /**
  * The size limits of a request, which are the same over HTTP and on the RPC port. They are checked
- * before a route sees the request. {@code FieldLimits} limits the data that a request stores.
+ * before the route's handler is called. For the limits on stored data, see {@code FieldLimits}.
  */
 public record RequestLimits(BodyLimits bodies) {
     public static final int MAX_TOKEN_LENGTH = 1024;
@@ -40,7 +40,8 @@ public record RequestLimits(BodyLimits bodies) {
         checkLength("RPC method", request.route().name(), MAX_HEADER_LENGTH);
         checkLength("client address", request.client(), MAX_HEADER_LENGTH);
         checkLength("name in the path", request.name(), MAX_LOOKUP_LENGTH);
-        // A blocking query would retain its body for as long as it waits.
+        // Most queries reject a body, because a blocking query would keep it in memory while it
+        // waits.
         RpcRoute route = request.route();
         if (request.body().length > 0
                 && route.kind() == RpcRoute.Kind.QUERY
@@ -122,9 +123,9 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /**
-     * Checks the limits of a decoded transaction. The size is computed from the keys and values
-     * rather than from the JSON, which grows when the agent re-encodes the transaction with default
-     * values.
+     * Checks the limits of a decoded transaction. The size is computed from the keys and values.
+     * The size of the JSON is not used, because the agent adds default values when it re-encodes
+     * the transaction.
      *
      * @throws ApiException {@code TOO_LARGE} if a limit is exceeded
      */

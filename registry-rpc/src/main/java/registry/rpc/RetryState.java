@@ -7,18 +7,19 @@ import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
 /**
- * The retry state of one RPC request, which decides whether to retry after each failed attempt. A
- * write that may have been applied is retried only if it has a {@link RequestId}, which the state
- * machine uses to deduplicate it, so a retry never applies a write twice.
+ * The retry state of one RPC request. It decides whether to retry after each failed attempt. A
+ * write that may have been applied is retried only if it has a {@link RequestId}. The state machine
+ * deduplicates writes by that ID, so a retry never applies a write twice.
  *
  * <p>The retry deadline is initially one leader wait timeout after the start of the request. Each
  * failed attempt is then handled as follows:
  *
  * <ol>
- *   <li>If the attempt took more than a second longer than a server may wait for a leader, the
- *       deadline is reset to one leader wait timeout from now. The server presumably had a leader
- *       for most of that time, as when a blocking query fails after several minutes. These resets
- *       stop at a cutoff, so that a series of slow failures cannot prolong the request forever.
+ *   <li>If the attempt was slow, the deadline is reset to one leader wait timeout from now. An
+ *       attempt is slow if it exceeded the server's maximum leader wait by more than a second. The
+ *       server presumably had a leader for most of that time, as when a blocking query fails after
+ *       several minutes. These resets stop at a cutoff, so that a series of slow failures cannot
+ *       prolong the request forever.
  *   <li>The error is classified by its {@link Kind}:
  *       <ul>
  *         <li>{@code NO_LEADER} is retriable, because the attempt had no effect.
@@ -91,8 +92,9 @@ public final class RetryState {
     }
 
     /**
-     * Returns how long the server may wait for a leader during the next attempt: the time left
-     * until the retry deadline, limited to the per-attempt maximum, or 0 after the deadline.
+     * Returns how long the server may wait for a leader during the next attempt. This is the time
+     * left until the retry deadline, capped at the per-attempt maximum. Returns 0 after the
+     * deadline.
      */
     int serverLeaderWaitMillis(long nowNanos) {
         return Math.clamp(
@@ -102,9 +104,9 @@ public final class RetryState {
     }
 
     /**
-     * Returns the delay before the next attempt: a tenth of the leader wait used so far, but
-     * between 20 and 500 ms. Retries are frequent during a short election and add little load
-     * during a longer outage.
+     * Returns the delay before the next attempt. The delay is a tenth of the time spent waiting for
+     * a leader so far, clamped to between 20 and 500 ms. Retries are therefore frequent during a
+     * short election and add little load during a longer outage.
      */
     long backoffDelayNanos(long nowNanos) {
         long waitedMillis =

@@ -28,10 +28,12 @@ import registry.api.ApiException;
  * </ol>
  *
  * <p>A frozen or partitioned server can keep its connection open without responding. A background
- * thread therefore calls {@link #checkServers}, in which subclasses detect unresponsive servers and
- * leader changes and abort the affected attempts so that they are retried. Checks can be less
- * frequent while the client is <em>idle</em>, meaning that no write is pending and no read has
- * started in the last second. A client with only long-running blocking queries is idle.
+ * thread therefore calls {@link #checkServers}. In that method, subclasses detect unresponsive
+ * servers and leader changes. They then abort the affected attempts, which causes a retry.
+ *
+ * <p>Checks can be less frequent while the client is <em>idle</em>, meaning that no write is
+ * pending and no read has started in the last second. A client with only long-running blocking
+ * queries is idle.
  *
  * <p>This class is thread-safe. Subclasses must be thread-safe too, because request threads and the
  * health check thread call their methods concurrently.
@@ -61,8 +63,8 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     protected static final long IDLE_CHECK_INTERVAL_MILLIS = 2_000;
 
     /**
-     * The pause after the health check thread is woken, so that a new connection can become usable
-     * and a short write can complete without causing a check.
+     * The delay between waking the health check thread and its next check. It gives a new
+     * connection time to become usable, and lets a short write complete without causing a check.
      */
     private static final long WAKEUP_DELAY_MILLIS = 50;
 
@@ -86,16 +88,16 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * Selects the server for the next attempt.
      *
      * @param allowStale whether the request is a stale read, which any server can serve
-     * @param lastFailed the server to avoid if possible because the previous attempt failed there,
-     *     or null if this is the first attempt or the previous attempt found no server
+     * @param lastFailed the server on which the previous attempt failed; avoid it if possible. Null
+     *     if this is the first attempt or the previous attempt found no server.
      * @return the server, or null if none is currently available
      */
     protected abstract @Nullable RpcTarget selectServer(
             boolean allowStale, @Nullable RpcTarget lastFailed);
 
     /**
-     * Returns the error for a request that finds no server. If {@link #selectServer} returned null,
-     * the kind of this error determines whether the request is retried.
+     * Returns the error to report when no server is available. When {@link #selectServer} returns
+     * null, the kind of this error determines whether the request is retried.
      */
     protected abstract ApiException noServerError();
 
@@ -125,8 +127,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     /**
-     * Sends a request on behalf of another process, which runs its own retry loop and limits how
-     * long this client may wait for a leader. Blocks and fails like {@link #call(ServerRequest)}.
+     * Sends a request on behalf of another process. That process runs its own retry loop, so it
+     * limits how long this client may wait for a leader. Blocks and fails like {@link
+     * #call(ServerRequest)}.
      *
      * @param leaderWaitMillis the limit set by the sender; clamped to between 0 and {@link
      *     #LEADER_WAIT_TIMEOUT_MILLIS}

@@ -13,13 +13,13 @@ public enum RouteFlag {
     /** Takes the target datacenter from the request body instead of {@code ?dc}. */
     BODY_DATACENTER,
     /**
-     * The path ends in a service name. The response must not reveal the existence of a service that
-     * ACLs hide.
+     * The path ends in a service name. If the token may not read the service, the response must not
+     * reveal whether it exists.
      */
     OF_SERVICE,
     /**
-     * The path ends in a node name. The response must not reveal the existence of a node that ACLs
-     * hide.
+     * The path ends in a node name. If the token may not read the node, the response must not
+     * reveal whether it exists.
      */
     OF_NODE,
     /** The handler sees all rows, not only those that the caller's token may read. */
@@ -33,8 +33,9 @@ public enum RouteFlag {
     /** The body may be too large for memory, so the handler streams it. */
     UPLOAD,
     /**
-     * The route is a read of the replicated state. A server first tries to serve it on the thread
-     * that parsed the request headers, which saves a third of the CPU time.
+     * The route reads the replicated state. A server first tries to serve the request on the thread
+     * that parsed its headers. Avoiding the handoff to another thread saves a third of the CPU
+     * time.
      */
     READ,
     /**

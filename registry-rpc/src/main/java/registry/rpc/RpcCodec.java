@@ -200,8 +200,8 @@ public final class RpcCodec {
         for (int n = 0; n < count; n++) {
             int length = in.getInt();
             int from = in.position();
-            // Advancing the position first rejects an out-of-range length before memory is
-            // allocated.
+            // Advance the position first, so that an out-of-range length fails before any memory
+            // is allocated.
             in.position(from + length);
             strings.add(new String(in.array(), from, length, StandardCharsets.UTF_8));
         }

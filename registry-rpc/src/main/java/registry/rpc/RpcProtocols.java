@@ -6,8 +6,9 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 
 /**
- * The transport protocols that carry RPC: LAN within a datacenter, where peers identify themselves
- * by node ID, and WAN between datacenters, where they identify themselves by datacenter name.
+ * The two transport protocols that carry RPC. The LAN protocol is used within a datacenter, and its
+ * peers identify themselves by node ID. The WAN protocol is used between datacenters, and its peers
+ * identify themselves by datacenter name.
  */
 public final class RpcProtocols {
     /** The protocol ID of LAN RPC in the handshake. */

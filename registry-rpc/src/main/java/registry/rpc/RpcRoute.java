@@ -36,15 +36,16 @@ public interface RpcRoute {
         LEADER_QUERY,
 
         /**
-         * Changes the state on the leader. A write is applied at most once, because it is retried
-         * after an unknown outcome only if it has a request ID.
+         * Changes the state on the leader. A write is applied at most once: after an unknown
+         * outcome, it is retried only if it has a request ID for deduplication.
          */
         WRITE
     }
 
     /**
-     * Returns the name on the wire: the HTTP method and path of a public route ({@code GET
-     * /v1/kv/}), or the path of an internal one ({@code Txn.Apply}).
+     * Returns the name that identifies this route on the wire. For a public route, this is the HTTP
+     * method and path, such as {@code GET /v1/kv/}. For an internal route, it is a name such as
+     * {@code Txn.Apply}.
      */
     String name();
 
@@ -60,15 +61,21 @@ public interface RpcRoute {
 
     /**
      * Returns the query parameters that the handler reads, apart from {@code dc} and {@code
-     * pretty}. Agents forward only these. A name with a leading underscore is never taken from the
-     * URL.
+     * pretty}. Agents drop any parameter that the route does not accept. A parameter with a leading
+     * underscore is set by the agent and is never taken from the URL.
      */
     List<String> params();
 
-    /** Returns the metric in which agents record the duration of a call, or "" for none. */
+    /**
+     * Returns the name of the metric in which agents record the duration of a call, or "" if it is
+     * not recorded.
+     */
     String timerName();
 
-    /** Returns whether the route is part of the HTTP API. Only agents call the other routes. */
+    /**
+     * Returns whether the route is part of the HTTP API. All other routes are internal and are
+     * called only by agents.
+     */
     default boolean isPublic() {
         return path().startsWith("/");
     }
@@ -93,8 +100,8 @@ public interface RpcRoute {
     }
 
     /**
-     * A route that a peer requests but that this version does not declare. A server forwards such a
-     * request as usual, because the leader may run a newer version.
+     * A placeholder for a requested route that this version does not declare. A server forwards
+     * such a request as usual, because the leader may run a newer version.
      */
     record Unknown(String name, Kind kind) implements RpcRoute {
         @Override

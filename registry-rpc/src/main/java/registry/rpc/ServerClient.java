@@ -147,8 +147,8 @@ public interface ServerClient {
     }
 
     /**
-     * Returns a message that explains why this agent does not use the servers that respond, and how
-     * to fix that. Returns empty if there is no such problem.
+     * Returns an explanation and a remedy if servers are reachable but this agent does not use
+     * them, for example because they belong to another cluster. Otherwise returns empty.
      */
     default Optional<String> clusterProblem() {
         return Optional.empty();

@@ -43,7 +43,10 @@ public record ServerRequest(
     /** The parameter that requests indented JSON. Every route accepts it. */
     public static final String PRETTY_PARAM = "pretty";
 
-    /** Returns a non-blocking request without a body, with the token of {@link TokenContext}. */
+    /**
+     * Returns a non-blocking request without a body. The request uses the current thread's token
+     * from {@link TokenContext}.
+     */
     public static ServerRequest of(RpcRoute route, String name, Map<String, List<String>> params) {
         return new ServerRequest(
                 route,
@@ -69,8 +72,8 @@ public record ServerRequest(
     }
 
     /**
-     * Returns a non-blocking request for another route that has this request's datacenter,
-     * consistency mode, credential and client.
+     * Returns a non-blocking request for another route. The new request inherits this request's
+     * datacenter, consistency mode, credential and client.
      */
     public ServerRequest derive(RpcRoute route, String name, Map<String, List<String>> params) {
         return new ServerRequest(
@@ -147,7 +150,10 @@ public record ServerRequest(
                 body);
     }
 
-    /** Returns a copy that does or does not accept a {@link StreamingBody}. */
+    /**
+     * Returns a copy with the given setting for whether the response may be a {@link
+     * StreamingBody}.
+     */
     public ServerRequest streamed(boolean streamed) {
         return new ServerRequest(
                 route,
@@ -253,9 +259,10 @@ public record ServerRequest(
     }
 
     /**
-     * Returns {@link #name()} for a route that requires it.
+     * Returns {@link #name()}, which must not be empty.
      *
-     * @param description for the error message, such as {@code "node name"}
+     * @param description what the name refers to, such as {@code "node name"}; used in the error
+     *     message
      * @throws ApiException BAD_REQUEST if the name is empty
      */
     public String name(String description) {
@@ -318,7 +325,7 @@ public record ServerRequest(
         return bytes;
     }
 
-    /** Omits the token and the body, which may contain secrets. */
+    /** Returns a summary without the token and the body, because they may contain secrets. */
     @Override
     public String toString() {
         return route.name() + " " + name + " " + params + " " + consistency + " " + minIndex;

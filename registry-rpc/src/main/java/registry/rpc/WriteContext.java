@@ -4,9 +4,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The request ID of the write that the current thread is handling. It is attached to the commands
- * that an endpoint proposes, without being passed through every method. An endpoint that proposes
- * several commands for one write must propose them in the same order on every attempt.
+ * The request ID of the write that the current thread is handling. This context lets the ID be
+ * attached to proposed commands without passing it through every method. If an endpoint proposes
+ * several commands for one write, it must propose them in the same order on every attempt.
  */
 public final class WriteContext {
     private static final ScopedValue<WriteContext> CURRENT = ScopedValue.newInstance();
@@ -34,7 +34,10 @@ public final class WriteContext {
         return CURRENT.isBound() ? CURRENT.get().id : null;
     }
 
-    /** Returns the current write's ID if it is a retry that has not proposed any command. */
+    /**
+     * Returns the current write's ID if this attempt is a retry and has not proposed a command yet.
+     * Otherwise returns empty.
+     */
     public static Optional<RequestId> unloggedRetry() {
         return CURRENT.isBound() && CURRENT.get().id.isRetry() && CURRENT.get().parts == 0
                 ? Optional.of(CURRENT.get().id)

@@ -99,8 +99,8 @@ class RetryStateTest {
     }
 
     /**
-     * A forwarding server may have used up its leader wait timeout. Without a minimum retry time,
-     * it would report the unknown outcome without retrying.
+     * An unknown outcome must be retried even if no leader wait time is left, as can happen on a
+     * server that forwards a request.
      */
     @Test
     void retriesUnknownOutcomeForAtLeastTwoSeconds() {

@@ -77,8 +77,8 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Applies the ACL filter of each table. A table without a filter is empty in the result.
-     * Nothing is hidden from a caller with all permissions, or on an unfiltered route.
+     * Returns the state with each table's ACL filter applied. A table without a filter is empty in
+     * the result. Nothing is hidden from a caller with all permissions, or on an unfiltered route.
      */
     @Override
     public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
@@ -86,7 +86,8 @@ final class AccessControl implements AclFilter {
             return state;
         }
         if (request.route().has(RouteFlag.UNFILTERED)) {
-            // Nothing is hidden, but the keys that a transaction examines are counted.
+            // Nothing is hidden. The filter only counts the keys that a transaction examines, so
+            // that expensive reads are throttled.
             var all = new FilteredTables(state, new HashMap<>(state.tables()), onRow);
             all.addFiltered(KvTable.PAIRS, row -> true);
             return all.toState(state.indexes());
@@ -99,9 +100,9 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Returns whether the response should report that ACLs filtered its results. For the service or
-     * node named in the request, the result depends only on the caller's permissions, so it does
-     * not reveal whether a hidden object exists.
+     * Returns whether the response should report that ACLs filtered its results. If the caller may
+     * not read the service or node named in the request, the result depends only on the caller's
+     * permissions. It therefore does not reveal whether that service or node exists.
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {

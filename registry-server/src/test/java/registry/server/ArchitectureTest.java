@@ -96,9 +96,10 @@ class ArchitectureTest {
                     .resideInAPackage("com.alipay..");
 
     /**
-     * The JRaft features that are unsafe. A read index checks only a quorum of the newest
-     * configuration, which need not overlap the old one after several peers change at once.
-     * Lease-based reads allow two leaders if a clock stops.
+     * Forbids two unsafe JRaft features. The first is changing several peers at once: a read index
+     * checks only a quorum of the newest configuration, and after such a change that quorum need
+     * not overlap the old one. The second is lease-based reads, which allow two leaders if a clock
+     * stops.
      */
     @ArchTest
     static final ArchRule unsafeJraftFeaturesAreNotUsed =
@@ -194,7 +195,10 @@ class ArchitectureTest {
                                                     || type.getPackageName()
                                                             .equals("java.util.random")));
 
-    /** Without this rule, a helper that lacks the annotation would escape the two rules above. */
+    /**
+     * Deterministic code may call only deterministic code. Otherwise, a helper without the
+     * annotation would escape the determinism rules.
+     */
     @ArchTest
     static final ArchRule deterministicCodeCallsOnlyDeterministicCode =
             noClasses()

@@ -110,7 +110,8 @@ class ExpensiveReadsTest {
     @Test
     void cheapReadsNeedNoPermit() throws InterruptedException {
         try (var _ = occupy()) {
-            // The second prefix has more than a hundred keys, none of which can be visible.
+            // The prefix "k/1" has more than a hundred keys, but the caller's rules allow none of
+            // them, so the read is cheap.
             for (ServerRequest request :
                     new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
                 assertThat(TestServer.get(test.callAsync(request.withClient(FLOODER))).status())

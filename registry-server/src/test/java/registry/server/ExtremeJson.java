@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.ConsulNamingStrategy;
 
 /**
- * Generates JSON for any record type by reflection. Most fields are absent or have a valid value,
- * so that the result is often accepted, and a few have an extreme value.
+ * Generates JSON for any record type by reflection. A few fields get an extreme value. Most are
+ * absent or valid, so the server often accepts the result.
  */
 final class ExtremeJson {
     static final List<String> STRINGS =
@@ -93,8 +93,9 @@ final class ExtremeJson {
     /**
      * Creates a generator.
      *
-     * @param validValues returns the valid JSON values of a field, given as {@code Type.Field}; an
-     *     empty list if the field should usually be absent, or null if there is no preference
+     * @param validValues returns the valid JSON values for a field name of the form {@code
+     *     Type.Field}. An empty list means that the field should usually be absent, and null means
+     *     no preference.
      */
     ExtremeJson(Random random, Function<String, List<String>> validValues) {
         this.random = random;

@@ -176,7 +176,8 @@ class ExtremeValuesTest {
                     entry("Login.MethodIndex", List.of("999999999")),
                     entry("Roles", List.of()),
                     entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
-                    // Policies that cannot be deleted by ID must not use up all valid names.
+                    // The test cannot delete some policies by ID, so provide enough names that
+                    // they do not run out.
                     entry("AclPolicy.Name", strings("a", "a", "b", "c", "d", "e", "f")),
                     entry("TemplateName", strings("builtin/dns")),
                     entry(
@@ -216,7 +217,7 @@ class ExtremeValuesTest {
     private boolean generatesCommands;
     private byte[] archive;
 
-    /** The ID of the last object that was created below a path, such as {@code /v1/query}. */
+    /** The ID of the most recently created object, by route path, such as {@code /v1/query}. */
     private final Map<String, String> lastIds = new HashMap<>();
 
     private String lastSecret = "";
@@ -266,7 +267,7 @@ class ExtremeValuesTest {
             return strings(Base64.getEncoder().encodeToString(archive));
         } else if (Set.of("Op.Node", "OfNode.Node").contains(field)) {
             return null; // In these records the field is an object, unlike other fields with the
-                         // same name.
+            // same name.
         }
         return VALID.getOrDefault(field, VALID.get(field.substring(field.indexOf('.') + 1)));
     }
@@ -460,7 +461,7 @@ class ExtremeValuesTest {
 
     /** Replaces the server's state by its own snapshot twice. The snapshots must be identical. */
     private void assertSnapshotRoundTrips() throws IOException {
-        // The lock keeps out the commands of the leader's background tasks.
+        // The lock prevents the leader's background tasks from applying commands in the meantime.
         synchronized (test.consensus) {
             StateMachine fsm = test.consensus.applier();
             byte[] first = snapshot(fsm);

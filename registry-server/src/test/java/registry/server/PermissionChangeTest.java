@@ -100,7 +100,7 @@ class PermissionChangeTest {
         assertThat(new String(more.body(), UTF_8)).contains("one", "shared").doesNotContain("two");
         assertThat(more.index()).isGreaterThan(index);
 
-        // A change between two reads is not missed either.
+        // A permission change that occurs between two reads must also be detected.
         policy(id, "p", services("one"));
         var less =
                 TestServer.get(

@@ -290,8 +290,9 @@ class PermissionsTest {
     }
 
     /**
-     * Returns rules that grant everything except {@code need}. Either node or service write
-     * permission suffices to deregister, so denying one also omits the other.
+     * Returns rules that grant everything except {@code need}. Deregistration is allowed with
+     * either {@code node:write} or {@code service:write}, so if {@code need} is one of these, the
+     * rules omit both.
      */
     private static String allBut(String need) {
         String resource = need.split("[ _]", 2)[0];

@@ -175,8 +175,8 @@ class WakeUpTest {
     }
 
     /**
-     * A query starts to block just as the only write that could wake it commits, so no later write
-     * can mask a lost wakeup.
+     * Starts a blocking query at the same time as the only write that can wake it. No later write
+     * follows, so a lost wakeup cannot go unnoticed.
      */
     @Test
     void losesNoWakeupWhenWriteRacesWithRegistration() throws Exception {

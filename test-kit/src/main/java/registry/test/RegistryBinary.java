@@ -7,7 +7,10 @@ import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Locates the {@code registry} command, which the test kit's jar contains as a tarball. */
+/**
+ * Locates the {@code registry} command. The test kit's jar contains the registry distribution as a
+ * tarball.
+ */
 final class RegistryBinary {
     /**
      * Unpacks the tarball. Concurrent JVMs each unpack their own copy, and the first rename wins.

@@ -91,7 +91,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
 
     /**
      * Removes all keys, sessions, prepared queries, services and checks, and restarts killed or
-     * frozen agents. Indexes are not reset.
+     * frozen agents. Raft indexes are not reset.
      */
     public void reset() {
         send("reset");
@@ -108,8 +108,9 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     }
 
     /**
-     * Waits until a majority of the servers, including the leader, agree on the leader, and returns
-     * it. A server that was just killed or frozen is never returned.
+     * Waits until a majority of the servers report the same leader, and returns that leader. The
+     * leader itself must be part of the majority, so a server that was just killed or frozen is
+     * never returned.
      */
     public Agent awaitLeader() {
         List<Agent> servers =
@@ -177,7 +178,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     public final class Agent {
         private final String name;
 
-        /** The fields of the agent's latest description. */
+        /** The fields that {@code registry test-cluster} last reported for this agent. */
         private Map<String, String> fields = Map.of();
 
         private Agent(String name) {

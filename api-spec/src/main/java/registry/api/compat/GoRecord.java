@@ -37,8 +37,8 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
      * @param spellings the name and its aliases, normalized by {@link
      *     RequestBodyDecoder#normalizeName}
      * @param unwrapped whether the component's fields appear directly in the enclosing object
-     * @param inherited the components whose fields this component collects; see {@link
-     *     InheritsFields}
+     * @param inherited the components of the records that this component lists in {@link
+     *     InheritsFields}, or an empty list if it lacks that annotation
      * @param defaultValue the value to use if the field is missing
      */
     record Component(

@@ -14,8 +14,8 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
 /**
- * A value in a request body, which is converted to Java types by the rules of Go's JSON decoder.
- * Null converts to the zero value of every type.
+ * A JSON value in a request body, with methods that convert it to Java types by the rules of Go's
+ * JSON decoder. JSON null converts to the zero value of the target type.
  *
  * @param path the path of the field for error messages, such as {@code Service.Weights}. List
  *     elements share the path of their list. The path of the body itself is empty.
@@ -130,8 +130,11 @@ record GoValue(String path, JsonNode json) {
     }
 
     /**
-     * Returns the JSON if it is null or {@code matches} is true, and otherwise throws an error that
-     * names the expected type.
+     * Checks the type of the value and returns its JSON. JSON null passes every check.
+     *
+     * @param type a description of the expected type, for the error message
+     * @param matches whether the value has the expected type
+     * @throws ApiException with {@code BAD_REQUEST} if the check fails
      */
     JsonNode expect(String type, boolean matches) {
         if (matches || json.isNull()) {

@@ -6,8 +6,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a component that collects the JSON fields of the given records, in addition to the fields
- * of its own record.
+ * Lets a record accept the JSON fields of the given records in addition to its own. The annotated
+ * component receives these additional fields as a map from field name to raw JSON.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)

@@ -24,14 +24,16 @@ import registry.api.json.IgnoresUnknownFields;
 import registry.api.json.Json;
 
 /**
- * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are
- * case-insensitive, null is the same as a missing field, and unknown fields are rejected. All
- * errors have status 400 and start with {@code Request decode failed:}.
+ * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are matched
+ * regardless of case and underscores, and null is the same as a missing field. Unknown fields are
+ * rejected by default. Decoding errors have status 400, and their messages start with {@code
+ * Request decode failed:}.
  */
 public final class RequestBodyDecoder {
     /**
-     * The maximum number of JSON tokens in a body. Legitimate requests stay far below it, and each
-     * token can cause the allocation of an object with dozens of fields.
+     * The maximum number of JSON tokens in a body. The limit bounds memory use, because each token
+     * can cause the allocation of an object with dozens of fields. Legitimate requests stay far
+     * below it.
      */
     private static final int MAX_TOKENS = 1 << 16;
 
@@ -185,8 +187,9 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Reads the fields that correspond to the components of a record. Only nullable components can
-     * be null in the result.
+     * Decodes a record from the fields that correspond to its components. In the result, only
+     * {@code @Nullable} components and timestamps can be null. Timestamps in a request are always
+     * ignored.
      */
     public <T> T record(Class<T> type) {
         GoRecord description = GoRecord.BY_CLASS.get(type);
@@ -268,8 +271,8 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Marks all the given fields as read and returns the first value that is not JSON null, or null
-     * if there is none.
+     * Reads a field that has several accepted spellings, and marks all the spellings as read.
+     * Returns the first value that is not JSON null, or null if there is none.
      */
     private @Nullable GoValue take(List<String> spellings) {
         GoValue found = null;

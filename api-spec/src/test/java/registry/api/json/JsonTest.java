@@ -75,7 +75,10 @@ class JsonTest {
         assertThat(new ConsulNamingStrategy().translate(component)).isEqualTo(name);
     }
 
-    /** A parser that caches a field name returns the same string again. */
+    /**
+     * Long field names must not be cached. The test detects caching by identity: a parser that
+     * caches a name returns the same string instance again.
+     */
     @Test
     void readsLongFieldNamesWithoutRetainingThem() {
         for (int length : new int[] {1_000, 60_000}) {

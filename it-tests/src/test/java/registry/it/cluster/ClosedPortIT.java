@@ -76,8 +76,8 @@ final class ClosedPortIT {
     }
 
     /**
-     * Kills one follower and blocks the outbound connections of the other, so a leadership transfer
-     * would not help.
+     * Kills one follower and blocks the outbound connections of the other. The leader must not
+     * transfer leadership, because no other server could reach a quorum.
      */
     @Tag("soak")
     @Test
@@ -101,8 +101,8 @@ final class ClosedPortIT {
     }
 
     /**
-     * Blocks each server in turn, in one direction. Only a server that cannot connect to the others
-     * fails to write, and its error names the blocked port.
+     * Blocks the incoming or outgoing connections of each server in turn. Writes may fail only on a
+     * server whose outgoing connections are blocked, and the error must name the blocked port.
      */
     @Tag("soak")
     @ParameterizedTest

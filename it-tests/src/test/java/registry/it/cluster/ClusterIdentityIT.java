@@ -42,7 +42,7 @@ final class ClusterIdentityIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /**
-     * The time for which a client's servers must be unreachable before the client may adopt another
+     * How long a client's servers must be unreachable before the client may switch to another
      * cluster.
      */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
@@ -146,8 +146,9 @@ final class ClusterIdentityIT {
 
             server.kill();
 
-            // The stray server is at a join address. The client still does not adopt it, because
-            // the stray server already responded while the client's own server was running.
+            // The stray server's address is in retry_join, but the client must not switch to its
+            // cluster. The stray server was already responding while the client's own server was
+            // running, so it cannot be a replacement.
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
@@ -312,8 +313,8 @@ final class ClusterIdentityIT {
             client.spawn();
             awaitCluster(client, "second recovery", "production");
 
-            // The old servers are at the client's join addresses, and never contact the recovered
-            // cluster.
+            // The client's join addresses point to the old servers. Those servers never contact
+            // the recovered cluster.
             cluster.kill(List.of(client, cluster.node("s1")));
             cluster.servers().subList(1, 3).forEach(Node::spawn);
             awaitCluster(cluster.node("s2"), "production", "second recovery");
@@ -352,8 +353,8 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Recovers a disk copy that has the node ID, the join addresses and the member list of a
-     * production server.
+     * Runs a recovery drill on a copy of a production server's disk. The copy has that server's
+     * node ID, join addresses and member list, but must not affect the production cluster.
      */
     @Tag("soak")
     @ParameterizedTest

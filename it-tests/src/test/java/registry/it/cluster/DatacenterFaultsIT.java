@@ -76,8 +76,8 @@ final class DatacenterFaultsIT {
         }
 
         /**
-         * Waits until a read and a write that started after this call have succeeded, then removes
-         * and returns all recorded results.
+         * Waits until a new read and a new write have succeeded. Both must have started after this
+         * call. Then removes and returns all recorded results.
          */
         List<RequestResult> drain() {
             long now = System.nanoTime();
@@ -316,8 +316,9 @@ final class DatacenterFaultsIT {
     }
 
     /**
-     * Measures the traffic between one idle server and the remote datacenter, and asserts a limit
-     * for three times that rate.
+     * Measures the traffic between one idle server and the remote datacenter. Multiplies it by
+     * three to estimate the traffic of all local servers, and asserts that the total is below a
+     * limit.
      */
     private static void assertIdleTrafficIsLow(Node server, List<Node> remoteServers)
             throws Exception {

@@ -18,14 +18,14 @@ import org.jspecify.annotations.Nullable;
  * checker enforces three rules:
  *
  * <ol>
- *   <li><b>Convergence.</b> Once the deadline after {@link #expect} has passed, every agent that
- *       can reach a quorum must list exactly the live instances. A failed query is a violation only
- *       if the previous responses have not converged either.
+ *   <li><b>Convergence.</b> Each call to {@link #expect} starts a deadline. After the deadline,
+ *       every agent that can reach a quorum must list exactly the live instances. A failed query is
+ *       a violation only if the agent's earlier responses to that query had not converged.
  *   <li><b>One cluster.</b> Every response must list only known instances. It must also include the
  *       marker, an instance that exists only in the agents' own cluster.
  *   <li><b>Accurate staleness.</b> Once any agent has returned an index, all lower indexes are
- *       outdated. A later response with a lower index must report an age that covers the time since
- *       it became outdated.
+ *       outdated. If a later response has an outdated index, its reported age must be at least the
+ *       time since that index became outdated, minus a tolerance.
  * </ol>
  *
  * <p>Times are values of {@link System#nanoTime}. This class is thread-safe.
@@ -89,8 +89,8 @@ final class DiscoveryChecker {
      * Creates a checker with no instances and no expectation.
      *
      * @param deadline how long responses may be wrong after a fault starts or ends
-     * @param ageTolerance by how much a response may understate its age, which allows for the
-     *     heartbeat interval and for scheduling delays
+     * @param ageTolerance how much a response may understate its age. The tolerance allows for the
+     *     heartbeat interval and for scheduling delays.
      */
     DiscoveryChecker(Duration deadline, Duration ageTolerance) {
         this.deadline = deadline;

@@ -129,11 +129,11 @@ final class DiscoveryWorkload extends Workload {
     }
 
     /**
-     * Declares the state of the agents and restarts the deadline. All other agents are running and
-     * can reach a quorum.
+     * Declares the state of the agents and restarts the deadline. Agents that are in neither
+     * collection are expected to be running and able to reach a quorum.
      *
      * @param disconnected agents that are stopped or cannot reach a quorum
-     * @param unspecified agents that may be in either state
+     * @param unspecified agents that may be connected or disconnected
      */
     void expect(String fault, Collection<Node> disconnected, Collection<Node> unspecified) {
         var agents = new TreeSet<String>();
@@ -244,7 +244,10 @@ final class DiscoveryWorkload extends Workload {
         }
     }
 
-    /** Modifies an instance that never passes, so that the service's index advances steadily. */
+    /**
+     * Updates an instance whose check is always critical. This advances the service's index without
+     * changing the set of passing instances.
+     */
     private static void advanceIndex(RegistryClient client) throws InterruptedException {
         String registration =
                 """

@@ -22,9 +22,10 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload that writes new keys and registers and deregisters local services on every agent, then
- * verifies that every acknowledged write took effect. Keys are checked immediately. Services are
- * checked for up to 60 seconds, because agents sync them to the catalog through anti-entropy.
+ * A workload that verifies that every acknowledged write took effect. Through every agent, it
+ * writes new keys, and registers and deregisters local services. Keys must be present immediately.
+ * Service changes may take up to 60 seconds, because agents sync them to the catalog through
+ * anti-entropy.
  */
 final class DurabilityWorkload extends Workload {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);

@@ -252,8 +252,8 @@ final class FailoverIT {
     }
 
     /**
-     * Verifies that the health history records the election, and that Autopilot reports the last
-     * contact as unknown for the killed leader only.
+     * Verifies that the health history records the election. Also verifies that the killed leader
+     * is the only server whose last contact Autopilot reports as unknown.
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
         await().atMost(REQUEST_TIMEOUT)

@@ -19,8 +19,8 @@ import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 
 /**
- * A workload that detects false positives of failure detection. Every node that no injected fault
- * affects must stay in the catalog with a passing {@code serfHealth} check.
+ * A workload that detects healthy nodes that are wrongly marked as failed. Unless an injected fault
+ * affects a node, the node must stay in the catalog with a passing {@code serfHealth} check.
  */
 final class FalseFailureChecker extends Workload {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);

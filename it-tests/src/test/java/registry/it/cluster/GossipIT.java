@@ -173,8 +173,8 @@ final class GossipIT {
     }
 
     /**
-     * Simulates a replay attack. An attacker without the gossip key can only capture and resend a
-     * member's datagrams.
+     * Simulates a replay attack. Without the gossip key, an attacker cannot forge datagrams but can
+     * still capture and resend those of a member.
      */
     @Test
     void failedMemberRejoinsAfterRestartButNotAfterReplayAttack() throws Exception {

@@ -12,13 +12,15 @@ import java.util.Set;
 
 /**
  * A linearizability checker for the history of a single register. A history is linearizable if its
- * operations can be ordered so that every result is correct and no operation precedes one that
- * returned before it was invoked.
+ * operations can be put in a sequential order that meets two conditions. Every result must be
+ * correct in that order. Also, if operation A returned before operation B was invoked, A must
+ * precede B.
  *
  * <p>The checker uses the backtracking search of Wing and Gong with Lowe's memoization of visited
- * configurations (the set of linearized operations and the resulting value). Each value is written
- * only once, so the register never returns to an earlier value. All operations that observed a
- * value must therefore be linearized before it is overwritten, which prunes most of the search.
+ * configurations. A configuration is the set of linearized operations and the resulting value. Each
+ * value is written only once, so the register never returns to an earlier value. All operations
+ * that observed a value must therefore be linearized before that value is overwritten. This
+ * constraint prunes most of the search.
  *
  * <p>An operation is <em>indeterminate</em> if it received no response. It may take effect at any
  * time after its invocation, or never.
@@ -41,8 +43,9 @@ final class LinearizabilityChecker {
     private final Map<String, BitSet> rejectedSwaps = new HashMap<>();
 
     /**
-     * The values that an indeterminate swap expects, if that swap leads to an observed value
-     * directly or through other indeterminate swaps.
+     * The values that the register may need to hold so that indeterminate swaps can produce an
+     * observed value. If an indeterminate swap writes an observed value or a value in this set, the
+     * value that the swap expects is also in this set.
      */
     private final Set<String> prerequisiteValues = new HashSet<>();
 
@@ -172,8 +175,8 @@ final class LinearizabilityChecker {
         }
         Optional<Integer> observer = firstRemaining(observers, value);
         if (observer.isPresent()) {
-            // This operation must be linearized before the value changes. An eligible read would
-            // have been chosen above, so it is either a swap or not eligible yet.
+            // This operation must be linearized before the value changes. It is either a swap or
+            // not yet eligible, because the loop above would have chosen an eligible read.
             return observer.get() >= from
                             && observer.get() < end
                             && apply(operations.get(observer.get()), value).isPresent()
@@ -212,9 +215,11 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Returns whether an indeterminate operation could explain a remaining result: its value is
-     * observed later or is a prerequisite of an observed value, or it makes a rejected swap fail.
-     * Any other indeterminate operation would only double the search space.
+     * Returns whether an indeterminate operation could explain the result of a remaining operation.
+     * This is true if the value that it writes is observed later or is in {@code
+     * prerequisiteValues}. It is also true if a remaining rejected swap expects the current value,
+     * because that value must then be overwritten first. Trying any other indeterminate operation
+     * would only double the search space.
      */
     private boolean isRelevant(Operation indeterminate, String value) {
         String written =
@@ -229,8 +234,9 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Returns the exclusive end index of the operations that can be linearized next, which are
-     * those invoked before any remaining operation returned.
+     * Returns the exclusive end index of the operations that can be linearized next. An operation
+     * is eligible if it was invoked no later than the earliest response among the remaining
+     * operations.
      */
     private int eligibleEnd() {
         long earliestReturn = Long.MAX_VALUE;

@@ -52,10 +52,9 @@ final class LockWorkload extends Workload {
      *
      * @param requestedAt when the acquire request was sent
      * @param from when the successful response was received
-     * @param until when the worker gave up the lock, or when its session could have expired if that
-     *     is earlier
-     * @param token the fencing token, which is the key's {@code ModifyIndex}, or 0 if it could not
-     *     be read
+     * @param until the earlier of two times: when the worker gave up the lock, and when its session
+     *     could first have expired
+     * @param token the fencing token (the key's {@code ModifyIndex}), or 0 if it could not be read
      * @param destroyed whether the period ended because the session was destroyed or left to expire
      */
     record Hold(

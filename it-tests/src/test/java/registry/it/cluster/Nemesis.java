@@ -140,8 +140,9 @@ final class Nemesis {
     }
 
     /**
-     * Keeps the fault active and measures its effects. Half of the faults that do not target
-     * discovery end at a random time, possibly before they have been detected.
+     * Keeps the fault active and measures its effects. A fault that targets discovery lasts until
+     * discovery has converged. Any other fault has a 50% chance of ending at a random time instead,
+     * possibly before it has been detected.
      */
     private void holdFault(Fault faultType, List<Node> victims) {
         long startNanos = System.nanoTime();
@@ -344,9 +345,9 @@ final class Nemesis {
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();
-        // A recovery loses the writes that reached only the lost servers. Kill one of them and
-        // commit a write first, which forces the survivor to catch up with every acknowledged
-        // write.
+        // A recovery loses any write that reached only the lost servers. To avoid this, kill one
+        // of those servers and commit a write first. That write needs the survivor for its quorum,
+        // so the survivor must catch up with all acknowledged writes.
         lost.getFirst().kill();
         timeToWrite(Fault.OLD_SERVERS_RETURN, List.of(survivor));
         cluster.kill(List.of(lost.getLast(), survivor));
@@ -461,7 +462,10 @@ final class Nemesis {
         return limit.toNanos();
     }
 
-    /** Waits for the restarted agents. Their startup time does not count against the deadline. */
+    /**
+     * Waits until the restarted agents respond. Their startup time does not count against the
+     * discovery deadline.
+     */
     private static void awaitResponding(List<Node> nodes) {
         for (Node node : nodes) {
             Awaitility.await(node + " responds")

@@ -11,9 +11,9 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Starts agents of other clusters as guests on the network of the cluster under test. Each guest
- * registers {@link DiscoveryWorkload#FOREIGN_SERVICE}, except for former servers of the cluster
- * under test.
+ * Starts agents of other clusters as guests on the network of the cluster under test. Former
+ * servers of the cluster under test can also be started as guests. Every other guest registers
+ * {@link DiscoveryWorkload#FOREIGN_SERVICE}.
  */
 final class OtherClusters {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);

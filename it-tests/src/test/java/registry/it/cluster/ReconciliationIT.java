@@ -89,7 +89,10 @@ final class ReconciliationIT {
         assertThat(passing.get(0).get("Checks")).hasSize(2);
     }
 
-    /** Also verifies that agents acknowledge registrations while no server is running. */
+    /**
+     * Verifies that acknowledged registrations survive a crash of all nodes, including those that
+     * an agent acknowledged while no server was running.
+     */
     @Test
     void acknowledgedRegistrationSurvivesCrashOfAllNodes() throws Exception {
         registerOnBothClients("sworn-1");

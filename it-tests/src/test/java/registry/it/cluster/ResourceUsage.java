@@ -69,9 +69,10 @@ final class ResourceUsage {
     }
 
     /**
-     * Returns a description of each metric that appears to leak. A metric leaks if its peak in the
-     * last third of the run exceeds its peak in the middle third by more than both the tolerance
-     * and 10%. The first third is ignored because caches and pools are still filling.
+     * Returns a description of each metric that appears to leak. The method compares a metric's
+     * peak in the last third of the run with its peak in the middle third. The metric leaks if the
+     * increase exceeds both the metric's tolerance and 10%. The first third is ignored because
+     * caches and pools are still filling.
      */
     synchronized List<String> suspectedLeaks() {
         var leaks = new ArrayList<String>();

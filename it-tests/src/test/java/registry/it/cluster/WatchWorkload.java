@@ -53,8 +53,8 @@ final class WatchWorkload extends Workload {
     /**
      * Creates a workload that writes through the first agent.
      *
-     * @param wakeupTimeout the time within which every watcher must see a write, measured from its
-     *     acknowledgment or from the end of the last fault, whichever is later
+     * @param wakeupTimeout the time within which every watcher must see a write. It starts when the
+     *     write is acknowledged or when the last fault ends, whichever is later.
      */
     WatchWorkload(List<URI> agents, ActiveFaults activeFaults, Duration wakeupTimeout) {
         super(Duration.ofMillis(1));

@@ -70,8 +70,8 @@ abstract class Workload implements AutoCloseable {
     }
 
     /**
-     * Stops all workers and waits for them. A worker is interrupted only if it exceeds the stop
-     * timeout, as a blocking query does.
+     * Stops all workers and waits for them. A worker is interrupted only if it does not finish
+     * within the stop timeout, for example because it is in a blocking query.
      */
     final void stop() throws InterruptedException {
         running = false;

@@ -17,12 +17,13 @@ import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 
 /**
- * Verifies that the reported outcome of a write is true: an acknowledged write is in the agent's
- * own cluster, and a rejected write is never applied.
+ * A workload that verifies the reported outcome of writes. An acknowledged write must be present in
+ * the agent's own cluster, and a rejected write must never be applied.
  *
- * <p>Every agent sends uniquely named transactions and session creations. They succeed only while a
- * precondition, called the gate, is met. The workload opens and closes the gate continuously, so a
- * delayed duplicate of a rejected write could succeed and would be detected.
+ * <p>The workload sends uniquely named transactions and session creations through every agent.
+ * These writes succeed only while a precondition, called the gate, is met. The workload opens and
+ * closes the gate continuously. A delayed duplicate of a rejected write could therefore succeed
+ * later, and the workload would detect it.
  */
 final class WriteOutcomes extends Workload {
     /** A request timeout that is long enough to receive the outcome of the agent's own retries. */
@@ -115,8 +116,8 @@ final class WriteOutcomes extends Workload {
     }
 
     /**
-     * Opens and closes the gate once. Closing the gate invalidates its sessions, so they are
-     * recorded first.
+     * Opens and closes the gate once. Closing the gate invalidates the sessions that were created
+     * while it was open, so this method records those sessions first.
      */
     private void cycleGate(RegistryClient client) throws InterruptedException {
         try {

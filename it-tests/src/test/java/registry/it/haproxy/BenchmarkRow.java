@@ -103,7 +103,7 @@ enum BenchmarkRow {
     }
 
     /**
-     * Returns whether the row is a count. Counts are reported for the worst run instead of the
+     * Returns whether the row is a count. For a count, the table shows the worst run instead of the
      * median.
      */
     boolean isCount() {

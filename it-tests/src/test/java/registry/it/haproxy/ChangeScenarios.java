@@ -208,8 +208,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
             int reloads) {}
 
     /**
-     * Fails the checks of all instances while the service is proxied three times, once with each
-     * {@code on_empty} policy.
+     * Makes all instances critical and then passing again. The service is configured three times,
+     * once with each {@code on_empty} policy, and each copy receives its own load.
      */
     EmptyServiceResult failAllInstances(int rate, Duration after) {
         int[] ports = Ports.free(2);

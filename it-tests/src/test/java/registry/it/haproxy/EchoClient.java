@@ -45,7 +45,10 @@ final class EchoClient implements AutoCloseable {
         }
     }
 
-    /** The server did not process an HTTP/2 stream, so a retry is safe (RFC 9113, section 8.7). */
+    /**
+     * Signals that the server did not process an HTTP/2 stream, so a retry is safe (RFC 9113,
+     * section 8.7).
+     */
     static final class StreamRefusedException extends IOException {
         StreamRefusedException() {
             super("stream refused");

@@ -31,10 +31,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
- * Verifies that one client cannot starve the others by overloading an agent. The client runs 30
- * readers of 10 MB each, 700 readers of large keys, and 400 uploads whose bodies never complete.
- * {@code registry-haproxy}, which has the same IP address, must keep receiving updates, and every
- * request from another address must succeed.
+ * Verifies that one client cannot starve the others by overloading an agent. The flooding client
+ * concurrently repeats 30 reads of 10 MB each, 700 reads of large keys, and 400 uploads whose
+ * bodies never complete. Every request from another IP address must succeed. {@code
+ * registry-haproxy} must keep receiving updates, although it shares the flooding client's address.
  */
 @ResourceLock("load")
 final class FloodIT {

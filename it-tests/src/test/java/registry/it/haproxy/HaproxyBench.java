@@ -170,7 +170,10 @@ final class HaproxyBench {
                 faults.freezeNode(200));
     }
 
-    /** Compares HAProxy's check types, with a registry check that has typical settings. */
+    /**
+     * Measures how quickly a frozen backend is removed with HAProxy's HTTP check and with its TCP
+     * check. The registry's check runs at a typical interval of 10 seconds.
+     */
     private void frozen(HaproxyEnvironment site) {
         var faults = new FaultScenarios(site);
         site.instances().forEach(instance -> site.register(instance, Duration.ofSeconds(10)));

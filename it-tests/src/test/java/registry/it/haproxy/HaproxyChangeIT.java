@@ -104,9 +104,9 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that {@code registry-haproxy} replaces an outdated report after its agent restarts.
-     * Until then, the cluster's health summary uses the outdated report. The controller must keep
-     * its session, because the report would briefly be missing with a new session.
+     * Verifies that {@code registry-haproxy} replaces an outdated report after its agent restarts,
+     * because the cluster's health summary relies on that report. The controller must also keep its
+     * session. With a new session, the report would briefly be missing.
      */
     @Test
     void replacesOutdatedReportAfterAgentRestart() throws Exception {

@@ -482,8 +482,9 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Returns how many of the expected instances HAProxy serves. Waits for all of them first,
-     * because an instance may briefly fail HAProxy's health check on an overloaded host.
+     * Returns how many of the expected instances HAProxy serves. First waits up to 90 seconds for
+     * all of them, because an instance may briefly fail HAProxy's health check on an overloaded
+     * host.
      */
     int countServed(List<Instance> expected) {
         List<Integer> ports = expected.stream().map(Instance::port).toList();
@@ -496,8 +497,8 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Waits until HAProxy serves the port, or no longer serves it, and returns the milliseconds
-     * elapsed since {@code sinceNanos}.
+     * Waits until HAProxy serves the port if {@code served} is true, or until it stops serving the
+     * port if false. Returns the milliseconds elapsed since {@code sinceNanos}.
      */
     double millisUntil(int port, boolean served, long sinceNanos) {
         await(() -> socket.servingPorts(WEB).contains(port) == served);

@@ -31,9 +31,9 @@ import registry.it.haproxy.EchoClient.Protocol;
 import registry.it.haproxy.TrafficAudit.Message;
 
 /**
- * Runs random deployments, configuration edits, reloads and restarts under load from HTTP/1.1,
- * HTTP/2, WebSocket and TCP clients that never retry. {@link TrafficAudit} decides which failures
- * are allowed.
+ * A soak test that runs random deployments, configuration edits, reloads and restarts under load.
+ * The load comes from HTTP/1.1, HTTP/2, WebSocket and TCP clients that never retry. {@link
+ * TrafficAudit} decides which failures are allowed.
  */
 @Tag("soak")
 final class HaproxySoakIT {
@@ -180,7 +180,7 @@ final class HaproxySoakIT {
         }
     }
 
-    /** Adds an instance, removes one, or both. */
+    /** Randomly adds an instance, removes one, does both, or does nothing. */
     private void deploy(String service) throws IOException {
         List<EchoBackend> running = instancesOf(service);
         if (running.size() == MIN_INSTANCES
@@ -295,7 +295,10 @@ final class HaproxySoakIT {
         }
     }
 
-    /** Opens a connection and sends a random number of messages, or stops at the first failure. */
+    /**
+     * Opens a connection and sends a random number of messages on it. Stops early if a message
+     * fails.
+     */
     private void useConnection(Protocol protocol, String service, SplittableRandom clientRandom) {
         Instant connected = Instant.now();
         var message = new Message(protocol, service, connected, connected, null);

@@ -77,8 +77,8 @@ record HaproxySocket(Path worker, Path master) {
     }
 
     /**
-     * Returns the rows of {@code show stat} as {@code proxy/name}, where the name is {@code
-     * FRONTEND}, {@code BACKEND} or that of a server.
+     * Returns the rows of {@code show stat} as {@code proxy/name}, where {@code name} is {@code
+     * FRONTEND}, {@code BACKEND} or a server name.
      */
     Set<String> proxies() {
         Set<String> names = new TreeSet<>();

@@ -64,8 +64,8 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
      * The result of an attack.
      *
      * @param injections the unexpected listeners, proxies, servers and configuration lines
-     * @param unreported the IDs of invalid instances that the registry accepted and that {@code
-     *     status} does not report
+     * @param unreported the IDs of the invalid instances that the registry accepted but the {@code
+     *     status} command does not list
      * @param lostBackends the number of valid backends that HAProxy no longer serves
      */
     record Outcome(
@@ -126,9 +126,9 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
     }
 
     /**
-     * Returns the IDs that {@code status} still does not report after 60 seconds. Polling is
-     * necessary because the report is written at the end of a reconciliation, possibly after the
-     * valid instance has started serving.
+     * Polls the {@code status} command for up to 60 seconds, and returns the IDs that it still does
+     * not list. Polling is necessary because the report is written at the end of a reconciliation
+     * pass. HAProxy may already be serving the new valid instance before then.
      */
     private List<String> unreportedIds(List<String> ids) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
@@ -155,8 +155,8 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
         services.add(service("port-negative", "127.0.0.1", -1));
         services.add(service("any", "0.0.0.0", 80));
         services.add(service("many", "224.0.0.1", 80));
-        // These instances have valid addresses, so they are treated like any other, although
-        // nothing listens there.
+        // These instances have unusual IDs but valid addresses, so HAProxy may get servers for
+        // them. Nothing listens on those addresses.
         services.add(service("long-" + "x".repeat(70_000), "127.0.0.77", 81));
         services.add(service("control-\u0001\u0007\u001b[2J", "127.0.0.77", 82));
         services.add(service("ünïcødé-\u2028-\uD83D\uDE00", "127.0.0.77", 83));

@@ -170,8 +170,8 @@ final class LoadGenerator implements AutoCloseable {
     }
 
     /**
-     * Blocks until the generator has sent the number of requests that corresponds to {@code time}
-     * at its rate.
+     * Blocks until the generator has sent as many more requests as its rate schedules in {@code
+     * time}.
      */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);

@@ -45,8 +45,8 @@ final class PatroniIT {
     private static final int POOL_SIZE = 8;
 
     /**
-     * The number of clients that reconnect for each write, to probe where new connections are
-     * routed.
+     * The number of clients that open a new connection for each write. They test where HAProxy
+     * routes new connections.
      */
     private static final int RECONNECTING_CLIENTS = 2;
 
@@ -127,8 +127,8 @@ final class PatroniIT {
         awaitWritesOn(first);
         startAsReplica(site, second);
 
-        // The former primary keeps running and accepts writes. The pooled connections to it belong
-        // to an old HAProxy worker.
+        // Kill only Patroni, so that the former primary keeps running and accepts writes. Reload
+        // first, so that the pooled connections to it belong to an old HAProxy worker.
         site.reloadHaproxy();
         awaitWritesOn(first);
         first.killPatroni();

@@ -107,7 +107,10 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
         return names;
     }
 
-    /** The processes that keep running while HAProxy is killed and restarted. */
+    /**
+     * Which of the other processes, the registry agent and {@code registry-haproxy}, keep running
+     * while HAProxy is killed and restarted.
+     */
     enum RunningProcesses {
         ALL,
         NO_REGISTRY,

@@ -23,7 +23,8 @@ import registry.it.Ports;
  */
 record ScaleScenarios(
         HaproxyEnvironment site, int services, int instancesPerService, List<Integer> ports) {
-    // The first changes only deregister, so about this many instances are absent at any time.
+    // The first this many changes are all deregistrations. Afterward, about this many instances
+    // are deregistered at any time.
     private static final int ABSENT_INSTANCES = 60;
     private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(30);
 

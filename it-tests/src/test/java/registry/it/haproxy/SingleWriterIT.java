@@ -18,8 +18,8 @@ import registry.it.Ports;
 import registry.it.haproxy.EchoClient.Protocol;
 
 /**
- * Verifies that two HAProxy instances with {@code single_writer} route to the same service
- * instance, and to only one at a time.
+ * Verifies that with {@code single_writer}, two HAProxy deployments choose the same service
+ * instance, and that each is connected to only one instance at a time.
  */
 final class SingleWriterIT {
     @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
@@ -47,8 +47,9 @@ final class SingleWriterIT {
             try (HaproxyEnvironment second = start(secondDir)) {
                 awaitWriterChange(second, List.of(), b);
 
-                // The first registry-haproxy is down during the entire maintenance, so it sees
-                // neither its start nor its end.
+                // The first registry-haproxy is down during the entire maintenance of b, so it
+                // never sees b in maintenance. It must still choose the same new writer as the
+                // second.
                 pool = connectInOldAndCurrentWorker(first, b);
                 first.killRegistryHaproxy();
                 first.put(agent, "/v1/agent/service/maintenance/b?enable=true", "");
@@ -57,7 +58,8 @@ final class SingleWriterIT {
                 awaitWriterChange(first, pool, a);
                 awaitWriterChange(second, List.of(), a);
 
-                // The registry still reports the writer as passing.
+                // Stop the writer while the registry still reports it as passing. Connections must
+                // fail instead of going to another instance.
                 a.close();
                 HaproxyEnvironment.await(
                         () -> first.report().replace(" ", "").contains("\"down\":1"));

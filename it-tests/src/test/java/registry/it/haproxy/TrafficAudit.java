@@ -21,7 +21,7 @@ import registry.it.haproxy.EchoClient.StreamRefusedException;
  */
 final class TrafficAudit {
     /**
-     * The time for which an instance may still receive traffic after its removal, to allow for an
+     * How long an instance may still receive traffic after its removal. The margin allows for an
      * overloaded host.
      */
     private static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
@@ -44,10 +44,11 @@ final class TrafficAudit {
     private record Rename(String service, Instant from, Instant to) {}
 
     /**
-     * One message of a client.
+     * One message that a client sent.
      *
-     * @param connected when its connection was opened
-     * @param peer the instance at the other end of a tunnel; null if that is not known
+     * @param connected the time at which the client opened the connection
+     * @param peer the instance at the other end of a WebSocket or TCP connection; null for HTTP and
+     *     before the first response
      */
     record Message(
             Protocol protocol, String service, Instant connected, Instant sent, String peer) {}
@@ -91,7 +92,10 @@ final class TrafficAudit {
         kills.put(instance, Instant.now());
     }
 
-    /** Records the replacement of a service's backend, which drains all its open connections. */
+    /**
+     * Runs and records the renaming of a service's backend. Renaming drains all open connections of
+     * the old backend.
+     */
     void renaming(String service, Action rename) throws IOException {
         var running = new Rename(service, Instant.now(), Instant.MAX);
         renames.add(running);

@@ -84,7 +84,10 @@ final class UiTrafficIT {
         }
     }
 
-    /** Waits for a period in which requests flow and the report's index does not change. */
+    /**
+     * Asserts that traffic alone does not make the controller rewrite its report. Waits until the
+     * report's modify index has stayed the same for three seconds.
+     */
     private static void assertReportIsNotRewritten(AgentProcess agent) {
         var lastIndex = new AtomicInteger();
         await().atMost(TIMEOUT)

@@ -9,8 +9,8 @@ import registry.it.Launcher;
 
 class EntrypointIT {
     /**
-     * Uses the real help text, from which the entry point reads the subcommands. {@link
-     * EntrypointTest} uses a fake one.
+     * Verifies that the entry point can read the list of subcommands from the real help text.
+     * {@link EntrypointTest} uses a fake help text.
      */
     @Test
     void recognizesSubcommandInRealHelpText() {

@@ -68,8 +68,9 @@ final class PackageContentsIT {
     /**
      * Verifies that the package contains every path that its launcher scripts refer to.
      *
-     * @param omitted the one path that is intentionally left out: the optional AOT cache for client
-     *     agents, or RocksDB's libraries, which registry-haproxy does not load
+     * @param omitted the one path that the package intentionally lacks. For {@code registry}, this
+     *     is the optional AOT cache for client agents. For {@code registry-haproxy}, it is the
+     *     directory of RocksDB's libraries, which that program does not load.
      */
     @ParameterizedTest
     @CsvSource({"registry, lib/client.aot", "registry-haproxy, lib/native"})

@@ -13,11 +13,12 @@ public final class AliasCheck {
 
     /**
      * Computes the result of an alias check from the checks of the target node. Node-level checks
-     * always count.
+     * are included even if the alias refers to a service.
      *
      * @param service the ID of the aliased service, or an empty string to alias the node
      * @param exists whether the aliased service is registered on the node
-     * @param isReadable whether the output may include the name and output of a failing check
+     * @param isReadable a test for whether the result may reveal the name and output of a failing
+     *     check
      */
     public static CheckResult evaluate(
             String node,

@@ -22,9 +22,9 @@ public interface Check {
             ServerClient servers) {}
 
     /**
-     * Runs the check once and blocks until it has a result. Most checks return shortly after the
-     * timeout at the latest, but a remote alias check blocks for up to five minutes. A failed check
-     * is reported in the result instead of with an exception.
+     * Runs the check once and blocks until it has a result. Most checks return no later than
+     * shortly after their timeout. A remote alias check is the exception, and blocks for up to five
+     * minutes. A failed check is reported in the result instead of with an exception.
      *
      * @throws InterruptedException if the thread is interrupted, which aborts the check
      */

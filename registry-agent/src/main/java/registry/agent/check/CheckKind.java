@@ -35,8 +35,8 @@ public record CheckKind(
                     new CheckKind("os_service", true, check -> check.has("OSService"), null));
 
     /**
-     * Creates a periodic check type whose target is in the field named after the type, such as
-     * {@code tcp}.
+     * Creates a periodic check type whose name is also the name of the definition's target field.
+     * For example, a {@code tcp} check has its target in the {@code tcp} field.
      */
     CheckKind(String type, Class<? extends Check> check) {
         this(type, true, definition -> definition.has(type), check);
@@ -59,8 +59,8 @@ public record CheckKind(
     }
 
     /**
-     * Returns the type of a check that is registered in the catalog and run by an external tool, or
-     * an empty string if it has none.
+     * Returns the check type for a definition that is registered in the catalog and run by an
+     * external tool. Returns an empty string if the definition matches no type.
      */
     public static String typeOf(HealthCheckDefinition definition) {
         return definition.equals(HealthCheckDefinition.NONE)

@@ -27,9 +27,9 @@ public final class CheckScheduler {
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The minimum range of the random delay (jitter) before a check's first run. The range is the
-     * larger of this value and {@link #JITTER_PER_CHECK} times the number of checks waiting for
-     * their first run.
+     * The smallest upper bound for the random delay (jitter) before a check's first run. The bound
+     * grows by {@link #JITTER_PER_CHECK} for each check that is waiting for its first run, but is
+     * never less than this value.
      */
     private static final Duration MIN_JITTER = Duration.ofMillis(100);
 
@@ -100,9 +100,9 @@ public final class CheckScheduler {
     }
 
     /**
-     * Returns the random delay before a check's first run. The delay is short because the status is
-     * still unknown. It grows with the number of waiting checks, up to the interval, so that
-     * thousands of checks do not all run at once.
+     * Returns the random delay before a check's first run. The delay is short because the check's
+     * status is unknown until that run. The maximum delay grows with the number of waiting checks,
+     * so that thousands of checks do not all run at once. It never exceeds the interval.
      */
     Duration initialDelay(int waitingChecks, Duration interval) {
         long jitterNanos = JITTER_PER_CHECK.multipliedBy(waitingChecks).toNanos();

@@ -108,7 +108,10 @@ public record HttpCheckClient(
         return proxy.scheme().equals("socks5") || proxy.scheme().equals("socks5h");
     }
 
-    /** Connects to a proxy. Opens a tunnel to the server for SOCKS5 and for HTTPS requests. */
+    /**
+     * Connects to a proxy. Also opens a tunnel to the server if the proxy uses SOCKS5 or the
+     * request uses HTTPS.
+     */
     private Socket connect(GoUrl proxy, String host, boolean secure)
             throws IOException, InterruptedException {
         boolean socks = isSocks(proxy);
@@ -159,8 +162,8 @@ public record HttpCheckClient(
         try {
             socket.getOutputStream().write(request);
         } catch (IOException e) {
-            // Either the read fails as well, or the server has responded without reading the whole
-            // request.
+            // The write error can be ignored. Either the read fails as well, or the server has
+            // responded without reading the whole request.
         }
     }
 
@@ -211,7 +214,8 @@ public record HttpCheckClient(
                     output.write(buffer, n);
                 }
             } catch (IOException e) {
-                // Only the status determines the result. The body may be an endless stream.
+                // Ignore errors while reading the body, because only the status determines the
+                // result. For example, an endless body ends in a timeout.
             }
         }
         return new Response(code, response.status(), response.header("Location"), output.text());

@@ -22,8 +22,8 @@ public final class OutputTail {
     }
 
     /**
-     * Starts and returns a virtual thread that reads the stream to its end. A pipe ends only when
-     * every process has closed it.
+     * Starts and returns a virtual thread that reads the stream to its end. For a pipe, the thread
+     * keeps running until every process that can write to the pipe has closed it.
      */
     public Thread read(InputStream in) {
         return Thread.ofVirtual()

@@ -31,8 +31,8 @@ import registry.common.net.IpNetwork;
  */
 final class TcpDialer {
     /**
-     * The thread pool for DNS lookups. The system resolver can block indefinitely, which would pin
-     * one of the few carrier threads if it ran on a virtual thread. Idle threads exit.
+     * The platform threads that perform DNS lookups. The system resolver can block indefinitely. On
+     * a virtual thread, such a lookup would pin one of the few carrier threads. Idle threads exit.
      */
     private static final ExecutorService RESOLVER =
             new ThreadPoolExecutor(
@@ -85,8 +85,9 @@ final class TcpDialer {
     }
 
     /**
-     * Connects to the first address that accepts. The next attempt starts when one fails or after
-     * {@link #FALLBACK_DELAY}, so an unresponsive address cannot use up the timeout (RFC 8305).
+     * Connects to the first address that accepts the connection (RFC 8305). The next address is
+     * tried as soon as an attempt fails, or in parallel after {@link #FALLBACK_DELAY}. One
+     * unresponsive address therefore cannot use up the timeout.
      *
      * @param deadline the deadline as a {@link System#nanoTime} value
      * @throws IOException with the first failure, if all attempts fail

@@ -15,8 +15,9 @@ import registry.agent.config.AgentConfig.Addresses;
 import registry.common.net.IpAddresses;
 
 /**
- * Binds the addresses on which the agent listens and the addresses that it advertises, by the rules
- * of Consul 1.9.8.
+ * Binds the settings for the agent's listen addresses and advertised addresses, following the rules
+ * of Consul 1.9.8. Binding here means converting settings to configuration records; no socket is
+ * opened.
  */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final String UNIX = "unix://";
@@ -42,8 +43,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Returns {@code advertise_addr} if it is set, and otherwise the bind address. For a wildcard
-     * bind address, returns the host's only private IPv4 or public IPv6 address.
+     * Returns {@code advertise_addr} if it is set, and otherwise the bind address. For the IPv4
+     * wildcard bind address, returns the host's private IPv4 address. For the IPv6 wildcard,
+     * returns its public IPv6 address. The host must have exactly one such address.
      */
     private String advertise(String bind) {
         String text = settings.getString("advertise_addr");
@@ -164,8 +166,8 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Validates an IP address and returns its canonical form. Other agents compare addresses as
-     * strings.
+     * Validates an IP address and returns its canonical form. The canonical form is required
+     * because other agents compare addresses as strings.
      */
     private static String ip(String key, String text) {
         String address = IpAddresses.withoutBrackets(text);

@@ -154,7 +154,10 @@ record AddressTemplate(String key, HostDefaults host) {
         };
     }
 
-    /** Returns the routable addresses, in order of preference. */
+    /**
+     * Returns the host's routable private addresses, or its routable public addresses, in order of
+     * preference.
+     */
     private List<HostAddress> forwardable(boolean isPrivate) {
         return host.addresses().stream()
                 .filter(candidate -> candidate.isUp() && isForwardable(candidate))
@@ -256,8 +259,9 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     /**
-     * Returns the order for a list of sort keys. Larger networks and IPv4 sort first, and a leading
-     * {@code -} reverses a key.
+     * Returns the comparator for a comma-separated list of sort keys. The {@code size} key puts
+     * larger networks first, and the {@code type} key puts IPv4 first. A leading {@code -} reverses
+     * a key.
      */
     private Comparator<HostAddress> order(String keys) {
         Comparator<HostAddress> order = (a, b) -> 0;

@@ -45,7 +45,10 @@ public final class ConfigLoader {
     private final Map<String, Sourced<CheckDefinition>> checks = new LinkedHashMap<>();
     private final List<WatchDefinition> watches = new ArrayList<>();
 
-    /** The report that collects all errors, or null if the first error is thrown. */
+    /**
+     * The report that collects all errors. If it is null, the loader throws the first error
+     * instead.
+     */
     private @Nullable Report report;
 
     /**
@@ -163,7 +166,7 @@ public final class ConfigLoader {
 
     /**
      * Reports an error if HTTPS is enabled without a certificate. If plain HTTP is also enabled,
-     * this is only a warning, because HashiCorp's Go test helper configures agents that way.
+     * reports only a warning, because HashiCorp's Go test helper configures agents that way.
      */
     private void checkHttpsCertificate(AgentConfig config) {
         if (config.https().addresses().isEmpty() || config.https().files().certificate() != null) {
@@ -179,8 +182,8 @@ public final class ConfigLoader {
     }
 
     private void readAll() {
-        // Values from list flags precede the values from files, whereas scalar flags override the
-        // files.
+        // List flags are added before the files, so that their values come first in the merged
+        // lists. Scalar flags are added after the files, so that they override the files.
         ObjectNode lists = sources.flags().deepCopy();
         lists.removeIf(value -> !value.isArray());
         ObjectNode values = sources.flags().deepCopy();

@@ -13,10 +13,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements {@code auto_reload_config}. It polls the configuration files once per second, and
- * reports a change when the files have been stable for one interval (debounce). Polling also
- * detects changes that inotify misses: files behind symbolic links, as Kubernetes mounts them, and
- * files on network file systems.
+ * The file watcher for {@code auto_reload_config}. It polls the configuration files once per
+ * second. After a change, it waits until the files have been stable for one interval before it
+ * reports the change (debounce). Polling is used because inotify misses changes on network file
+ * systems, and changes behind symbolic links such as those of a Kubernetes ConfigMap.
  */
 public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
@@ -27,8 +27,8 @@ public final class ConfigWatcher implements AutoCloseable {
     private volatile @Nullable Thread thread;
 
     /**
-     * Creates a watcher that reports all changes from now on, including those before {@link
-     * #start}.
+     * Creates a watcher and records the current state of the files. Changes made between this call
+     * and {@link #start} are also reported.
      */
     public ConfigWatcher(List<String> paths) {
         this(paths, INTERVAL);

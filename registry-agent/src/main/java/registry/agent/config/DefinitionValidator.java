@@ -16,9 +16,10 @@ import registry.server.rpc.FieldLimits;
 
 /**
  * Validates service and check definitions from files, flags and API requests. The rule order and
- * the messages follow Consul's API. This agent also limits lengths and counts, and rejects the
- * reserved check ID. Each {@code validate} method returns the message of the first violated rule,
- * or an empty result if the definition is valid.
+ * the messages follow Consul's API. In addition to Consul's rules, this class limits lengths and
+ * counts, and rejects the ID that is reserved for the node's built-in health check. Each {@code
+ * validate} method returns the message of the first violated rule, or an empty result if the
+ * definition is valid.
  */
 public final class DefinitionValidator {
     /** The maximum number of checks of one service. */
@@ -93,8 +94,9 @@ public final class DefinitionValidator {
     }
 
     /**
-     * Validates that the type of a check matches its interval and TTL, that its name and ID are not
-     * too long, and that its ID is not reserved.
+     * Validates a check. Its type must match its interval and TTL, its name and ID must not be too
+     * long, and its ID must not be reserved. The output size, the failure thresholds and the
+     * type-specific fields are also validated.
      */
     private static Optional<String> validateCheck(CheckDefinition check) {
         boolean probed =
@@ -136,9 +138,9 @@ public final class DefinitionValidator {
     }
 
     /**
-     * Validates that each tagged address whose tag ends in {@code _ipv4} or {@code _ipv6} belongs
-     * to that IP version. Only the {@code lan} and {@code wan} tags are checked. Consul reports
-     * this error with status 500 instead of 400.
+     * Validates the IP version of tagged addresses. {@code lan_ipv4} and {@code wan_ipv4} must be
+     * IPv4 addresses, and {@code lan_ipv6} and {@code wan_ipv6} must be IPv6 addresses. Other tags
+     * are not checked. Consul reports this error with status 500 instead of 400.
      */
     public static Optional<String> validateTaggedAddresses(
             SortedMap<String, ServiceAddress> addresses) {

@@ -26,11 +26,12 @@ public final class ServiceDefinitionParser {
         body.limit("Tags", DefinitionValidator.MAX_TAGS, DefinitionValidator.TOO_MANY_TAGS);
         body.limit("Checks", DefinitionValidator.MAX_CHECKS, DefinitionValidator.TOO_MANY_CHECKS);
         CheckDefinition check = body.optional("Check", CheckDefinition.class);
-        // If weights are given, a missing weight is 0 rather than the default.
+        // If the request has a Weights object, a weight that is missing from it is 0 rather than
+        // the default.
         Weights weights = body.optional("Weights", Weights.class);
         ServiceDefinition service = body.record(ServiceDefinition.class);
-        // Clients older than Consul 1.7 send these fields, as do clients that send back the output
-        // of /v1/agent/services.
+        // Clients older than Consul 1.7 send these fields. So do clients that re-register a
+        // service with the output of /v1/agent/services.
         body.ignore("ServiceWeights", "Service", "Datacenter");
         var checks = new ArrayList<>(service.checks());
         if (check != null && !check.equals(NO_CHECK)) {

@@ -47,7 +47,10 @@ record Settings(ObjectNode tree, Section section) {
         }
     }
 
-    /** Returns whether a key is set. The key may be spelled as in files or as in Consul's API. */
+    /**
+     * Returns whether a key is set. The key may be given in the snake_case of configuration files
+     * or in the CamelCase of Consul's API.
+     */
     boolean has(String key) {
         return tree.has(setting(key).name());
     }
@@ -183,8 +186,9 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Returns the object under {@code singular} and the objects in the list under {@code plural},
-     * keyed by their paths in the configuration.
+     * Returns the definitions that are given either as a single object under {@code singular} or as
+     * a list under {@code plural}. The map keys are their paths in the configuration, such as
+     * {@code services[0]}.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {
         var all = new LinkedHashMap<String, Settings>();

@@ -19,9 +19,9 @@ import registry.api.json.GoDuration;
 import registry.common.cli.SpellingSuggestions;
 
 /**
- * Validates one source against the known keys before it is merged, so that errors can name the
- * source. The resulting tree uses the canonical key names of {@code settings.txt}, has no nulls,
- * and has only values of the correct types.
+ * Validates one source against the known keys. Each source is validated before the merge, so that
+ * errors can name the source. The resulting tree uses the canonical key names of {@code
+ * settings.txt}, has no nulls, and has only values of the correct types.
  */
 final class SourceValidator {
     /** The keys whose values must not appear in error messages. */
@@ -32,8 +32,10 @@ final class SourceValidator {
     private final List<String> unknown = new ArrayList<>();
 
     /**
-     * A key that a source sets. {@code isActive} is false if the value is the default, if it
-     * enables nothing, or if its section is disabled.
+     * A key that a source sets.
+     *
+     * @param isActive whether the value changes anything. It is false for the default value, for an
+     *     empty or disabling value, and for a key in a section with {@code enabled = false}.
      */
     record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 
@@ -262,8 +264,8 @@ final class SourceValidator {
     }
 
     /**
-     * Describes a value for an error message: a scalar as it was written, truncated if long, and a
-     * container by its type.
+     * Describes a value for an error message. A scalar is shown as JSON and truncated to 100
+     * characters. A list or object is shown only by its type.
      */
     private static String describe(JsonNode value) {
         return switch (value.getNodeType()) {

@@ -16,7 +16,7 @@ sealed interface ValueType {
         SERVICE_PORT("a port from 0 to 65535"),
         TEXTS("a list of strings"),
         TEXT_MAP("an object of strings"),
-        /** A list of strings for each name, as for HTTP headers. */
+        /** A map from names to lists of strings, such as HTTP headers. */
         TEXTS_MAP("an object of lists of strings"),
         /** Any value. It is validated elsewhere or ignored. */
         ANY("anything");
@@ -42,6 +42,9 @@ sealed interface ValueType {
     /** A list of objects that have the same keys. */
     record Sections(Section of) implements ValueType {}
 
-    /** An object with arbitrary names whose values are objects with the same keys. */
+    /**
+     * An object with user-defined keys, in which every value is an object of the section type
+     * {@code of}.
+     */
     record SectionMap(Section of) implements ValueType {}
 }

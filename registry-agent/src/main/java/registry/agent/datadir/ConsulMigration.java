@@ -68,8 +68,8 @@ public final class ConsulMigration {
     }
 
     /**
-     * Returns the configured node ID, or else Consul's node ID, or an empty string if there is no
-     * valid one.
+     * Returns the configured node ID if there is one. Otherwise, during an import, returns the ID
+     * from Consul's data directory. Returns an empty string if neither provides a valid ID.
      */
     public String nodeId(String configured) throws IOException {
         String id = needed && configured.isEmpty() ? ConsulAgentStateReader.nodeId(dataDir) : "";
@@ -208,8 +208,8 @@ public final class ConsulMigration {
 
     /**
      * Waits for a leader and returns whether this server is the leader and the only peer. Returns
-     * false on timeout, or if the server has joined other servers, whose state must not be
-     * overwritten.
+     * false on timeout. Also returns false if the server has joined an existing cluster, because
+     * the import must not overwrite that cluster's state.
      */
     private static boolean awaitSoleLeadership(AgentConfig config, Server server)
             throws IOException {

@@ -9,8 +9,8 @@ import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
 
 /**
- * The agent's data directory: the configured one or, in {@code -dev} mode, a temporary one that is
- * deleted on close.
+ * The agent's data directory. This is normally the configured {@code data_dir}. In {@code -dev}
+ * mode it is a temporary directory that is deleted on close.
  */
 public record DataDirResolver(Path path, boolean temporary) implements AutoCloseable {
     /**

@@ -90,8 +90,8 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Returns whether this is the only server, according to the backup of the peer addresses or, if
-     * that is missing, the configuration.
+     * Returns whether this is the cluster's only server. Uses the backed-up peer addresses if they
+     * exist, and otherwise the configuration.
      */
     private boolean isOnlyServer() {
         boolean isConfiguredAsOnlyServer =
@@ -124,7 +124,10 @@ public final class DatabaseRecovery {
                                         + "\"registry snapshot restore\"");
     }
 
-    /** Returns the configured node ID, or else the one in the backups, or else a new random one. */
+    /**
+     * Returns the node ID. In order of preference, this is the configured ID, the ID in the backups
+     * or a new random ID.
+     */
     private String nodeId() {
         String known =
                 config.node().id().isEmpty() ? LocalStore.nodeId(backups) : config.node().id();
@@ -156,8 +159,8 @@ public final class DatabaseRecovery {
                 localStore.nodeId(id);
                 localStore.markResultsLost();
                 if (config.node().server()) {
-                    // Bind the server to its cluster with no peers, so that it waits for the
-                    // leader to add it.
+                    // Store the cluster ID with an empty peer list, so that the server waits for
+                    // the leader to add it.
                     new RaftStorage(store, stagingDir, config.node().name())
                             .bind(clusterId, List.of());
                 }

@@ -169,9 +169,9 @@ record AuthoritativeAnswers(
     }
 
     /**
-     * Returns whether a name without instances may have subdomains, in which case the response must
-     * be NODATA instead of NXDOMAIN. This applies to an RFC 2782 label such as {@code _tcp}, and to
-     * the trailing labels of a tag that contains dots.
+     * Returns whether a name without instances may have subdomains. For such a name, the response
+     * must be NODATA instead of NXDOMAIN. There are two cases: an RFC 2782 label such as {@code
+     * _tcp}, and the trailing labels of a tag that contains dots.
      */
     private static boolean isParent(String service, String tag, List<DnsInstance> all) {
         return tag.isEmpty()

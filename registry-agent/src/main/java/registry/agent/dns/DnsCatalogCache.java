@@ -111,8 +111,8 @@ final class DnsCatalogCache {
     /**
      * Confirms with the servers that a datacenter does not exist.
      *
-     * @throws ApiException if the servers cannot confirm this. A server that has just started does
-     *     not yet know about datacenters that are unreachable.
+     * @throws ApiException if the servers cannot confirm this. For example, a server that has just
+     *     started cannot tell an unreachable datacenter from a nonexistent one.
      */
     void checkUnknown(String datacenter) {
         if (!mayBlock) {
@@ -265,8 +265,8 @@ final class DnsCatalogCache {
 
     /**
      * Returns the service names by hex-encoded IP address, for instances that have a service
-     * address. This reads all instances, so concurrent calls are coalesced: one read serves every
-     * caller that arrived before it started.
+     * address. Building the map requires reading all instances, so concurrent calls are coalesced.
+     * One read serves every caller that arrived before the read started.
      */
     Map<String, String> serviceAddresses() {
         long requestedNanos = System.nanoTime();

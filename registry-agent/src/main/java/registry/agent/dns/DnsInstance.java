@@ -34,8 +34,8 @@ record DnsInstance(
      * Converts a service entry, or returns null if its address is neither an IP address nor a valid
      * DNS name.
      *
-     * @param zone {@code DATACENTER.DOMAIN}. If the entry's node has a datacenter, it replaces
-     *     {@code DATACENTER}.
+     * @param zone the name suffix, in the form {@code DATACENTER.DOMAIN}. If the entry's node has a
+     *     datacenter, that datacenter replaces the first label.
      */
     static @Nullable DnsInstance of(ServiceEntry entry, String zone, long ttl, boolean metaTxt) {
         boolean passing =

@@ -25,7 +25,8 @@ final class DnsNames {
 
     /**
      * Joins the parts into an absolute name. Returns null if a label is empty or too long, or if
-     * the name exceeds 255 bytes. This can happen because node names are not restricted.
+     * the name exceeds 255 bytes. Such input is possible because node names do not have to be valid
+     * DNS names.
      */
     static @Nullable Name of(String... parts) {
         var wire = new ByteArrayOutputStream();
@@ -102,7 +103,10 @@ final class DnsNames {
             return digits.length() == length;
         }
 
-        /** Returns whether a hex-encoded address matches this name or lies under it. */
+        /**
+         * Returns whether a hex-encoded address is of the same IP family as this name and starts
+         * with this name's digits.
+         */
         boolean covers(String address) {
             return address.length() == length && address.startsWith(digits);
         }

@@ -10,8 +10,9 @@ import java.net.InetAddress;
  */
 record DnsPeer(InetAddress address, InetAddress local) {
     /**
-     * Returns whether the client is on this host or in a private network. The source address may be
-     * spoofed, but a spoofed private address cannot direct the response to a public network.
+     * Returns whether the client is on this host or in a private network. Trusting the source
+     * address is safe even though it may be spoofed: a response to a private address cannot reach a
+     * victim on a public network.
      */
     boolean isPrivate() {
         if (address.isLoopbackAddress()

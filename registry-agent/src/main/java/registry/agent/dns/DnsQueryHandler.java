@@ -123,8 +123,9 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Parses a query after checking its record count. A legitimate query has few records, whereas
-     * thousands of names with long compression pointer chains would take a second to parse.
+     * Parses a query, but first rejects it if it has too many records. A legitimate query has few
+     * records. A crafted one with thousands of names and long compression pointer chains would take
+     * a second to parse.
      */
     private static Message parse(byte[] packet) throws IOException {
         var header = new Header(packet);
@@ -185,8 +186,9 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Answers a reverse lookup with the name of a node or service. Returns NODATA for an address
-     * prefix or a query type other than PTR and ANY, and null if no address matches.
+     * Answers a reverse lookup with the name of a node or service. Returns null if no address
+     * matches. Returns NODATA if the name is only an address prefix, or if the query type is
+     * neither PTR nor ANY.
      */
     private @Nullable ResponseBuilder answerReverse(Record question, DnsNames.Reverse reverse) {
         long startNanos = System.nanoTime();

@@ -65,8 +65,8 @@ public final class DnsServer implements AutoCloseable {
                     DnsServer::closeQuietly);
 
     /**
-     * The limit on TCP queries that are answered from memory concurrently, which leaves half of the
-     * CPUs for other work.
+     * The limit on TCP queries that are answered from memory concurrently. The limit leaves half of
+     * the CPUs for other work.
      */
     private final Semaphore cpuPermits =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);

@@ -23,9 +23,9 @@ sealed interface QuestionName {
     record OfAddress(String digits) implements QuestionName {}
 
     /**
-     * An empty non-terminal: a name that has no records but has names below it. It must not produce
-     * NXDOMAIN, because resolvers that use QNAME minimization (RFC 9156) would conclude that no
-     * name below it exists.
+     * An empty non-terminal: a name that has no records but has names below it. The response must
+     * not be NXDOMAIN. Otherwise, resolvers that use QNAME minimization (RFC 9156) would conclude
+     * that the names below it do not exist either.
      */
     record Parent() implements QuestionName {}
 

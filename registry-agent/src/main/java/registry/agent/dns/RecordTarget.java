@@ -32,8 +32,8 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
      * Converts a registered address, or returns null if it is neither an IP address nor a valid
      * host name.
      *
-     * @param tagged the tagged addresses, in which an entry such as {@code lan_ipv6} or {@code
-     *     wan_ipv4} supplies the address of the other family; may be null
+     * @param tagged the tagged addresses, or null. An entry such as {@code lan_ipv6} or {@code
+     *     wan_ipv4} supplies the address of the other IP family.
      */
     static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged) {
         byte[] ip = DnsNames.address(address);

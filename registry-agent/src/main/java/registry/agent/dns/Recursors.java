@@ -90,9 +90,9 @@ final class Recursors {
      * Tries the recursors in turn and returns the first usable response, with the ID and question
      * of {@code query}. Returns null if all of them fail. Blocks.
      *
-     * <p>A query that is identical to a pending one waits for the same response. This also breaks
-     * forwarding loops: a recursor that sends a query back to this agent receives it only once, and
-     * the next recursor is tried after the timeout.
+     * <p>A query that is identical to a pending one is not forwarded again, and waits for the same
+     * response. This also breaks forwarding loops. If a recursor sends the query back to this
+     * agent, the first attempt times out and the next recursor is tried.
      */
     @Nullable Message resolve(Message query, boolean tcp, InetAddress client) {
         var question = Question.of(query, tcp);

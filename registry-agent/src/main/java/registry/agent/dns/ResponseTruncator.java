@@ -21,12 +21,12 @@ import registry.agent.config.AgentConfig;
 
 /**
  * The size limits for one DNS response, and the encoder that truncates the response to fit them.
+ * The TC flag in a truncated response makes the client retry over TCP.
  *
  * @param maxBytes the maximum size of the message
  * @param maxAnswers the maximum number of records in the answer section
- * @param alwaysSetsTc whether a response that was truncated to {@code maxBytes} always has the TC
- *     flag, which makes the client retry over TCP. Otherwise the flag depends on {@code
- *     enable_truncate}.
+ * @param alwaysSetsTc whether to set the TC flag whenever answers are dropped to fit {@code
+ *     maxBytes}. If false, the flag depends on {@code enable_truncate}.
  */
 record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     private static final int MAX_TCP_BYTES = 65_535;

@@ -13,10 +13,10 @@ import registry.rpc.membership.MembershipView.ProbeResult;
  * A diagnostic that determines why a live neighbor's heartbeats do not arrive. This class is
  * thread-safe.
  *
- * <p>Gossip uses each TCP connection in both directions, regardless of which member opened it. A
- * member with an unreachable advertised address therefore stays alive, and looks the same as a
- * member behind a firewall that blocks UDP. This class opens new TCP connections to distinguish the
- * causes:
+ * <p>Missing heartbeats have two possible causes: a firewall blocks UDP, or an advertised address
+ * is unreachable. In both cases the member stays alive, because gossip uses each TCP connection in
+ * both directions, regardless of which member opened it. This class opens new TCP connections to
+ * distinguish the causes:
  *
  * <ol>
  *   <li>This node probes the neighbor. A failure means that the neighbor's address is unreachable.

@@ -11,15 +11,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A UDP message of the failure detector. On the wire it consists of a magic number followed by the
- * components in order, 60 bytes in total with an IPv4 address.
+ * record components in declaration order, 60 bytes in total with an IPv4 address.
  *
- * @param source the process that the message originates from; a relayed ACK keeps the source of the
- *     original
- * @param receiver the only process that accepts the message, so that a captured datagram cannot be
- *     replayed to another node or after a restart
+ * @param source the process that the message originates from. A relayed ACK keeps the source of the
+ *     original ACK.
+ * @param receiver the process that the message is addressed to. All other processes ignore it, so a
+ *     captured datagram cannot be replayed to another node or after a restart.
  * @param target the process being probed or reported
- * @param address the target's address in a PING_REQ or SUSPECT; otherwise the address of the node
- *     that started the exchange, to which an ACK is relayed
+ * @param address in a PING_REQ or SUSPECT, the target's address. In the other kinds, the address of
+ *     the node that started the exchange. An ACK is relayed to that node.
  */
 record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAddress address) {
     static final int MAX_BYTES = 80;
@@ -33,8 +33,8 @@ record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAd
         /** A request for an indirect probe, in which the receiver sends a PING to the target. */
         PING_REQ,
         /**
-         * A report to a server that the target is unresponsive. It arrives sooner than a gossiped
-         * update.
+         * A direct report to a server that the target is unresponsive. The report arrives sooner
+         * than a gossiped update.
          */
         SUSPECT
     }

@@ -25,8 +25,9 @@ final class Displacements {
     static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
 
     /**
-     * How far a member's clock may lag behind this node's while the member still accepts every held
-     * record. A member cannot refute a record that it rejects.
+     * The largest lag of a member's clock behind this node's clock that is allowed for. A member
+     * rejects incarnations that are too far ahead of its own clock, and it cannot refute a record
+     * that it rejects. Records are therefore validated against a clock that lags by this amount.
      */
     private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
 
@@ -40,8 +41,9 @@ final class Displacements {
     }
 
     /**
-     * Holds a record back. Returns false if the record is dropped instead, because another one is
-     * already held for this member, or because the member might be unable to refute it.
+     * Holds a record back to give the live member {@code holder} time to refute it. Returns false
+     * and drops the record if another record is already held for that member, or if the member
+     * might reject the record and so be unable to refute it.
      */
     boolean hold(MemberRecord update, MemberRecord holder) {
         if (!update.isWellFormed(node.clock.wall() - MAX_CLOCK_SKEW_MILLIS)) {

@@ -48,8 +48,8 @@ class Dissemination {
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The minimum interval between two full-table responses is this value times the number of
-     * members.
+     * The minimum interval between two full-table responses, per member in the table. The interval
+     * grows with the size of the cluster.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -98,8 +98,8 @@ class Dissemination {
     // Sending messages
 
     /**
-     * Sends a message that only the node with the ID in {@code to} accepts. Does nothing if {@code
-     * to} is null.
+     * Sends a message to a member. The message carries the member's node ID, so any other node at
+     * that address ignores it. Does nothing if {@code to} is null.
      */
     void send(@Nullable MemberRecord to, GossipMessage message) {
         InetSocketAddress address = to == null ? null : to.socketAddress();
@@ -150,7 +150,8 @@ class Dissemination {
      * Sends a message to the neighbors. A message that includes its originator's record goes to all
      * neighbors. Any other message goes only to the successor in each ring.
      *
-     * @param from the process that sent the message to this node, which is skipped; may be null
+     * @param from the process from which this node received the message, or null. The message is
+     *     not sent back to that process.
      */
     void sendToNeighbors(GossipMessage message, @Nullable UUID from) {
         List<ProbeTarget> receivers =

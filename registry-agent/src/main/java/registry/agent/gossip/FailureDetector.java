@@ -30,15 +30,16 @@ import registry.rpc.membership.MembershipView.State;
  * <ol>
  *   <li>Each node sends a UDP heartbeat to its neighbors every 800 ms. Any message from a process
  *       counts as a sign of life.
- *   <li>A suspect is probed every 200 ms with a UDP ping. After the first rounds, its other
- *       neighbors are also requested to ping it (an indirect probe), in case only the direct path
- *       is broken. Every third round adds a TCP ping, in case UDP is blocked.
+ *   <li>A suspect is probed every 200 ms with a UDP ping. After the first rounds, this node also
+ *       requests the suspect's other neighbors to ping it (an indirect probe), in case only the
+ *       direct path is broken. Every third round adds a TCP ping, in case UDP is blocked.
  *   <li>A suspect fails after 6.2 seconds of silence, so that an outage of up to five seconds is
  *       tolerated.
- *   <li>If the suspect's host refuses connections, the agent may be restarting, and the timeout is
- *       10 seconds. A refused connection means immediate failure, however, if the member is
- *       leaving, if another process claims its name, or if it was reported as failed and this node
- *       has never heard from it.
+ *   <li>If the suspect's host refuses connections, the agent may be restarting, so the timeout is
+ *       extended to 10 seconds.
+ *   <li>A refused connection means immediate failure in three cases: the member is leaving, another
+ *       process uses its name, or this node has never heard from it and another member reported it
+ *       as failed.
  * </ol>
  *
  * <p>{@link #tick} returns the failed processes, and {@link MembershipProtocol} updates their
@@ -80,15 +81,15 @@ class FailureDetector {
     private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
 
     /**
-     * How long a neighbor's heartbeats must be missing before a ping response suggests that UDP is
-     * blocked.
+     * How long a neighbor's heartbeats must be missing before this node suspects that UDP is
+     * blocked. The suspicion arises only if the neighbor still responds to pings.
      */
     private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
 
     /**
      * How long a neighbor with overdue heartbeats must keep responding to pings before the missing
-     * heartbeats are reported. The delay avoids false reports after a pause or a partition, when a
-     * response can arrive just before the next heartbeat.
+     * heartbeats are reported. After a pause or a partition, a ping response can arrive just before
+     * the next heartbeat. The delay avoids a false report in that case.
      */
     private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
@@ -116,8 +117,8 @@ class FailureDetector {
     // Monitored processes
 
     /**
-     * Replaces the set of neighbors. Other processes remain monitored only while they are suspects
-     * and still in the member table.
+     * Replaces the set of neighbors. A process that is not a neighbor remains monitored only if it
+     * is a suspect and is still in the member table.
      *
      * @return the processes that have just become neighbors
      */
@@ -158,11 +159,11 @@ class FailureDetector {
     }
 
     /**
-     * Starts probing a process that another member has reported as failed. The reporter has already
-     * waited for the failure timeout, so the full timeout applies only if this node has itself
-     * heard from the process.
+     * Starts probing a process that another member has reported as failed. If this node has never
+     * heard from the process, a shorter timeout applies, because the reporter has already waited
+     * for the full failure timeout.
      *
-     * @return whether the process was not already a suspect
+     * @return true if the process is a new suspect
      */
     boolean suspect(MemberRecord record) {
         ProbeTarget peer = getOrAddPeer(record);
@@ -182,8 +183,8 @@ class FailureDetector {
     }
 
     /**
-     * Starts probing a process whose name or node ID is claimed by another process. The claim alone
-     * does not prove that it has exited.
+     * Starts probing a process because a second process is using its name or node ID. The existence
+     * of the second process does not prove that the first one has exited.
      */
     void probeNameHolder(MemberRecord record) {
         ProbeTarget peer = getOrAddPeer(record);
@@ -195,7 +196,7 @@ class FailureDetector {
 
     /**
      * Stops probing a process after its record has changed. Has no effect on a neighbor, because
-     * this node evaluates its neighbors only by its own observations.
+     * only this node's own observations decide whether a neighbor is alive.
      */
     void endSuspicion(UUID process) {
         peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
@@ -309,8 +310,9 @@ class FailureDetector {
     }
 
     /**
-     * Selects other neighbors of the target to probe it indirectly. At most two are used if the
-     * target is not this node's neighbor, because several nodes are probing it already.
+     * Selects neighbors of the target, other than this node, to probe the target indirectly. If the
+     * target is not this node's neighbor, at most two are selected, because several nodes are
+     * already probing it.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
         return node.sample(
@@ -341,7 +343,8 @@ class FailureDetector {
     // Incoming events
 
     /**
-     * Records that a message from a process has arrived, which clears any suspicion.
+     * Records that a message from a process has arrived. This clears any suspicion, unless the
+     * message arrives during the short delay between a lost connection and the first probe.
      *
      * @return whether the process is a neighbor whose connection had been lost
      */
@@ -441,7 +444,8 @@ class FailureDetector {
             }
             case PING_REQ -> {
                 if (findMemberAt(address).isPresent()) {
-                    // A host with several addresses may send from one that it does not advertise.
+                    // Prefer the requester's advertised address, because a host with several
+                    // addresses may send from a different one.
                     InetSocketAddress requester =
                             node.table
                                     .findByProcess(source)

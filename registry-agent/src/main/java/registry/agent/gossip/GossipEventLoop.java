@@ -109,8 +109,8 @@ final class GossipEventLoop extends Protocol {
             if (tasks.isEmpty()) {
                 LockSupport.parkNanos(MILLISECONDS.toNanos(membership.wakeAt() - now()));
             }
-            // Process the messages that have already arrived before the tick, so that their
-            // senders are not considered silent.
+            // Before running the tick, process the messages that have already arrived. Otherwise
+            // their senders would be considered silent.
             long batchStart = now();
             Task task = tasks.poll();
             while (task != null) {

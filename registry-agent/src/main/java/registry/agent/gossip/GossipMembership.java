@@ -52,9 +52,10 @@ import registry.common.os.ListenException;
  * The agent's {@link Membership} implementation, which runs {@link MembershipProtocol} over a
  * {@link GossipChannel}.
  *
- * <p>No members are known before {@link #open}. Listeners can be added and facts can be published
- * earlier, and they take effect when gossip starts. Operations that involve other members, such as
- * {@link #join} and {@link #leave}, block until {@code open} has finished.
+ * <p>No members are known before {@link #open} is called. Callers can add listeners and publish
+ * facts (this node's gossiped metadata) before then, and both take effect when gossip starts.
+ * Operations that involve other members, such as {@link #join} and {@link #leave}, block until
+ * {@code open} has finished.
  */
 public final class GossipMembership implements Membership {
     private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
@@ -68,8 +69,8 @@ public final class GossipMembership implements Membership {
     private static final long INITIAL_JOIN_BACKOFF_MILLIS = 1_000;
 
     /**
-     * The maximum backoff between join attempts while this agent knows no other live member, or is
-     * a client that knows no live server.
+     * The maximum backoff between join attempts while this agent is isolated. An agent is isolated
+     * if it knows no other live member. A client agent is also isolated if it knows no live server.
      */
     private static final long MAX_ISOLATED_BACKOFF_MILLIS = 8_000;
 
@@ -219,12 +220,12 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Runs {@link #open} on a background thread. Finding other members can take seconds when all
-     * agents start together. A server does not need to wait for this if its Raft peers are stored
-     * on disk or if it is the only server.
+     * Runs {@link #open} on a background thread, because finding other members can take seconds
+     * when all agents start together. A server can continue its startup in the meantime if its Raft
+     * peers are stored on disk or if it is the only server.
      *
-     * @throws IOException if the TCP port cannot be bound. This is checked synchronously, so that
-     *     startup fails before any cluster state is written.
+     * @throws IOException if the TCP port cannot be bound. The port is checked synchronously, so
+     *     that startup fails before any cluster state is written.
      */
     public void openInBackground() throws IOException {
         checkPortAvailable();
@@ -267,7 +268,8 @@ public final class GossipMembership implements Membership {
      */
     public void announce() {
         protocol.accept(new ProtocolEvent.Started());
-        // Nodes that were starting at the same time have not seen each other yet.
+        // Contact the seeds again, because nodes that were starting at the same time have not seen
+        // each other yet.
         contactSeeds();
         announced.completeOnTimeout(null, ANNOUNCE_TIMEOUT_MILLIS, MILLISECONDS).join();
     }
@@ -320,8 +322,8 @@ public final class GossipMembership implements Membership {
 
     /**
      * Contacts the seeds with exponential backoff up to {@code retry_interval}, and saves the
-     * current members. The backoff is capped while this node is alone or is a client without a live
-     * server, so that replaced servers are found quickly.
+     * current members. The backoff is capped at eight seconds while this node is alone or is a
+     * client without a live server. The cap lets the node find replacement servers quickly.
      */
     private void retryJoin(long backoffMillis) {
         List<MemberRecord> others =
@@ -347,8 +349,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Saves the current members and confirms the provisional keyring, because those members have
-     * accepted this node's key. Blocks on disk I/O.
+     * Saves the current members. Also marks a provisional keyring (one that has not yet been used
+     * in a successful join) as confirmed, because those members have accepted this node's key.
+     * Blocks on disk I/O.
      */
     private void persistJoin() {
         seeds.write();
@@ -608,8 +611,8 @@ public final class GossipMembership implements Membership {
         List<Seed> reachable = dialer.dialAll(addresses);
         reachable.forEach(seed -> joinResponses.put(seed.addressText(), Optional.empty()));
         protocol.accept(new ProtocolEvent.Seeds(reachable));
-        // Like Consul, return only after the joined nodes are in the member list, but limit the
-        // wait.
+        // Like Consul, wait until the joined nodes are in the member list. Stop waiting after five
+        // seconds.
         long deadline = System.nanoTime() + JOIN_TIMEOUT_NANOS;
         while (System.nanoTime() < deadline && !reachable.stream().allMatch(this::isJoinFinished)) {
             LockSupport.parkNanos(20_000_000);

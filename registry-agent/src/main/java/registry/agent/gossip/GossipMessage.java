@@ -9,11 +9,14 @@ import registry.api.json.Json;
 /**
  * A message between members, sent as JSON over TCP.
  *
+ * <p>A node can request the receiver's full member table by setting {@code ask} and including its
+ * own record in {@code self}. If {@code self} is missing or describes another member, the receiver
+ * responds with the receiver's record instead of the table.
+ *
  * @param self the record of the member that created the message, or null if it is omitted
  * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
  * @param members records of other members
- * @param ask whether the sender requests the receiver's full member table. If {@code self} is not
- *     the sender's record, the receiver responds only with its own record.
+ * @param ask whether the sender requests the receiver's full member table
  * @param event a user event, or null
  * @param keyringAsk a keyring operation for the receiver to perform, or null
  * @param keyringAnswer the result of a keyring operation, or null
@@ -35,13 +38,13 @@ record GossipMessage(
     private static final int MAX_BROADCAST_BYTES = 8 << 10;
 
     /**
-     * The intended receivers of a message. An address can be reassigned to a node of another
-     * cluster, so a message for a known member carries that member's node ID, and any other node
-     * ignores it.
+     * The intended receivers of a message. A message for a known member carries that member's node
+     * ID, and any other node ignores the message. This is necessary because an address can be
+     * reassigned to a node of another cluster.
      *
      * @param to the node IDs of the receivers; empty in a request to a join address
-     * @param joinAddress the join address that a request was sent to, which the response repeats;
-     *     otherwise empty
+     * @param joinAddress in a join request and in its response, the address that the request was
+     *     sent to; empty in all other messages
      */
     record Envelope(List<String> to, String joinAddress) {}
 
@@ -147,8 +150,8 @@ record GossipMessage(
     }
 
     /**
-     * Returns the ID that identifies copies of this broadcast. Returns null if the message is not a
-     * broadcast, or is larger than any broadcast that the API creates.
+     * Returns the ID that is used to detect duplicates of this broadcast. Returns null if the
+     * message is not a broadcast, or is larger than any broadcast that the API creates.
      */
     @Nullable String broadcastId() {
         String id = event != null ? event.id() : keyringAsk != null ? keyringAsk.round() : null;
@@ -161,8 +164,9 @@ record GossipMessage(
     }
 
     /**
-     * Returns a copy of this broadcast for forwarding, without the other members' records, the
-     * table request, the comparison and the envelope.
+     * Returns a copy of this broadcast for forwarding. The copy keeps the payload and the
+     * originator's record. It omits the other members' records, the table request, the comparison
+     * and the envelope.
      */
     GossipMessage forForwarding() {
         return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);

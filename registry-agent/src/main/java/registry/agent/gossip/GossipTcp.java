@@ -90,7 +90,7 @@ final class GossipTcp extends TCP {
 
     /**
      * Sends a message without blocking. If there is no connection yet, a virtual thread connects
-     * and then sends it.
+     * and then sends the message.
      */
     @Override
     public @Nullable Object down(Message message) {
@@ -108,8 +108,8 @@ final class GossipTcp extends TCP {
 
     /**
      * Sends the 16-byte ID of this process followed by the payload. The JGroups message format is
-     * avoided because it contains lengths and class names, which a receiver would allocate and
-     * instantiate without validation.
+     * not used because it is unsafe: a receiver would allocate buffers and instantiate classes as
+     * the message specifies, without validation.
      */
     private void send(Message message) {
         var self = (UUID) local_addr;

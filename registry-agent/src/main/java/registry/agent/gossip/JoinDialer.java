@@ -13,8 +13,8 @@ import registry.common.net.IpAddresses;
 import registry.rpc.encryption.HandshakeRejectedException;
 
 /**
- * A helper that checks that agents are reachable at the addresses of a {@code join} request and
- * adds those addresses to {@link RetryJoin}. The error messages match Consul's.
+ * A helper for {@code join} requests. It checks each requested address for a reachable agent, and
+ * adds the reachable addresses to {@link RetryJoin}. The error messages match Consul's.
  */
 record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**

@@ -1,8 +1,9 @@
 package registry.agent.gossip;
 
 /**
- * The protocol's clock, in milliseconds. It stands still while this process is stalled, for example
- * on an overloaded host, so that a local stall does not count toward the timeouts of other members.
+ * The protocol's clock, in milliseconds. The clock stops while this process is stalled, for example
+ * on an overloaded host. A local stall therefore does not make other members appear to have timed
+ * out.
  */
 class LocalClock {
     /** How late a step may run before the delay is treated as a stall. */

@@ -15,8 +15,9 @@ import registry.rpc.membership.MembershipView.State;
 
 /**
  * The state that the components of {@link MembershipProtocol} share: this node's record, the clock,
- * the member table, and the pending actions. Each new version of the record supersedes all earlier
- * ones, so it overrides any state that other members have assigned to this node.
+ * the member table, and the pending actions. Each new version of this node's record supersedes all
+ * earlier ones. A new version therefore also overrides any state, such as FAILED, that other
+ * members have assigned to this node.
  */
 final class LocalNode {
     final LocalClock clock;
@@ -106,15 +107,17 @@ final class LocalNode {
         change(new TreeMap<>(facts), record.incarnation(), record.version());
     }
 
-    /** Returns whether an update reports this process as failed or left although it is alive. */
+    /**
+     * Returns whether this process is alive and the update wrongly reports it as failed or left.
+     */
     boolean isReportedDead(MemberRecord update) {
         return record.state() == State.ALIVE && update.process().equals(id()) && !update.isLive();
     }
 
     /**
-     * Prepares to refute a record that has this node's process ID, name or node ID. Raises the
-     * local incarnation above the record's if the record would otherwise take precedence and this
-     * node did not write it.
+     * Prepares to refute a received record that has this node's process ID, name or node ID. If
+     * this node did not write the received record, and that record could take precedence, raises
+     * the local incarnation above the received one. Does nothing while this node is leaving.
      *
      * @return whether this node must announce a new version of its record
      */

@@ -17,17 +17,18 @@ import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * A member's description of itself, together with its state, which other members may also set. This
- * record is the JSON wire format.
+ * A member's description of itself, together with its state. Other members may change the state,
+ * for example to FAILED. This record is the JSON wire format.
  *
- * @param facts metadata for other members, which {@code /v1/agent/members} does not show
+ * @param facts key-value metadata for other members. It is not shown in {@code /v1/agent/members}.
  * @param process the random ID of the agent process, which changes on every restart
- * @param incarnation a number that starts as the process's start time in milliseconds and is raised
- *     to refute a conflicting record. A higher incarnation replaces a lower one with the same name.
+ * @param incarnation a number that orders records with the same name; the higher incarnation wins.
+ *     It starts as the process's start time in milliseconds, and the member raises it to refute a
+ *     conflicting record.
  * @param version a counter that only the member itself increments. A higher version overrides a
  *     state that other members have set.
  * @param since the wall-clock time in milliseconds at which {@code state} began, according to the
- *     node that set it
+ *     node that set the state
  */
 record MemberRecord(
         String id,

@@ -23,8 +23,9 @@ import registry.rpc.membership.MembershipView.State;
 
 /**
  * The in-memory table of all known members by name, including failed and left members until they
- * are reaped. Tables converge regardless of the order in which records arrive, and {@link
- * #supersedes} does not compare the timestamps of different nodes. This class is thread-safe.
+ * are reaped. The tables of different nodes converge regardless of the order in which records
+ * arrive. Clock skew does not affect which record wins, because {@link #supersedes} does not
+ * compare timestamps. This class is thread-safe.
  *
  * <p>{@link registry.server.leader.SerfHealthReconciler} removes a failed member's node from the
  * catalog after the same timeout that this table uses to reap the member.
@@ -114,8 +115,9 @@ final class MemberTable {
     }
 
     /**
-     * Stores a record if it supersedes the known one and fits in the table. An expired record of a
-     * departed member is rejected, so that nodes that still have it cannot bring it back.
+     * Stores a record if it supersedes the known one and fits in the table. Rejects the record of a
+     * departed member if its TTL has expired. Otherwise another node's copy of the record could
+     * bring back a reaped member.
      *
      * @return whether the record was stored
      */
@@ -134,8 +136,8 @@ final class MemberTable {
 
     /**
      * Evicts departed members until a record fits, and returns whether it fits. Live members are
-     * never evicted. A departed member's record evicts only members that precede it in the eviction
-     * order, so that all tables converge.
+     * never evicted. If the new record is itself of a departed member, only members that precede it
+     * in the eviction order are evicted. This rule makes all tables converge.
      */
     @GuardedBy("this")
     private boolean makeRoom(MemberRecord update, int bytes) {
@@ -198,10 +200,11 @@ final class MemberTable {
      *
      * <ol>
      *   <li>The higher incarnation wins.
-     *   <li>LEFT wins over FAILED regardless of the versions, because the member or an operator
-     *       declared it, and not every node may have received the member's last version.
-     *   <li>The higher version wins. Only the member itself increments it, so only the member can
-     *       refute its failure.
+     *   <li>LEFT wins over FAILED, because the member or an operator declared the departure.
+     *       Versions are ignored here, because some nodes may not have received the member's last
+     *       version.
+     *   <li>The higher version wins. Only the member itself increments the version, so only the
+     *       member can refute its failure.
      *   <li>The later state wins, in the order ALIVE, LEAVING, FAILED, LEFT, pruned.
      * </ol>
      */

@@ -37,9 +37,9 @@ public interface Membership extends MembershipView, AutoCloseable {
     void forceLeave(String node, boolean prune);
 
     /**
-     * Registers a listener that is called once, with the reason, if this node cannot continue. This
-     * happens if a live member has its name or ID, or if no member was found within {@code
-     * retry_max} times {@code retry_interval}.
+     * Registers a listener that is called once, with the reason, if this node must stop. This
+     * happens if another live member has this node's name or ID. It also happens if no member is
+     * found within {@code retry_max} join attempts of {@code retry_interval} each.
      */
     void onFatal(Consumer<String> listener);
 
@@ -48,7 +48,7 @@ public interface Membership extends MembershipView, AutoCloseable {
      * Waits up to 10 seconds for the responses.
      *
      * @param key the Base64-encoded key; empty for {@code LIST}
-     * @param localOnly whether to wait only for this node's response
+     * @param localOnly whether to run the operation only on this node
      */
     KeyringReport keyring(KeyringOp op, String key, boolean localOnly);
 

@@ -70,8 +70,9 @@ class MembershipProtocol {
     private static final int MAX_TABLE_RECIPIENTS = 1_024;
 
     /**
-     * The interval between messages to a process that has this node's name or ID. Once the cluster
-     * has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies instead.
+     * The interval at which this node contacts another process that has the same name or node ID.
+     * Once the cluster has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies
+     * instead.
      */
     private static final long CLAIM_INTERVAL_MILLIS = 500;
 
@@ -109,8 +110,8 @@ class MembershipProtocol {
     private List<MemberRecord> failed = List.of();
 
     /**
-     * The pending failure reports, in deadline order, for members that this node does not probe
-     * itself.
+     * The pending failure reports about members that this node does not probe itself, ordered by
+     * deadline.
      */
     private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
 
@@ -180,8 +181,8 @@ class MembershipProtocol {
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
-            // Comparing tables with a new neighbor also opens a TCP connection, whose closing
-            // reveals when that process exits.
+            // Comparing tables with a new neighbor also opens a TCP connection. When that
+            // connection closes, this node learns that the neighbor may have exited.
             detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
@@ -259,10 +260,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Contacts the next seed, skipping addresses at which a live member is known. A node that
-     * already knows other members compares digests instead of requesting the full table. Otherwise
-     * an overloaded server that all nodes consider failed would have to send its table to each of
-     * them.
+     * Contacts the next seed, skipping addresses at which a live member is known. If this node
+     * already knows other live members, it compares digests instead of requesting the full table.
+     * This protects an overloaded server: if all nodes consider it failed, it would otherwise have
+     * to send its table to each of them.
      */
     private void contactNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
@@ -290,7 +291,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Announces this node. The servers are notified directly, because they authorize its requests.
+     * Announces this node. The servers are notified directly, because they need this node's record
+     * to authorize its requests.
      */
     private void onStarted() {
         log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
@@ -308,9 +310,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Sends a random failed member its failure record, so that it can refute it if it was only
-     * partitioned. The probability is scaled so that each failed member is contacted about once a
-     * second by the cluster as a whole.
+     * Picks a random failed member and sends it the record that marks it as failed. A member that
+     * was only partitioned can then refute the record. Each call sends with a probability that
+     * depends on the cluster size, so the cluster as a whole contacts each failed member about once
+     * a second.
      */
     private void reconnect() {
         if (!failed.isEmpty() && node.random.nextInt(liveCount) < failed.size()) {
@@ -405,8 +408,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles a sign of life from a process: clears any suspicion, and prompts the member to refute
-     * its record if it is marked as failed or left.
+     * Handles a sign of life from a process and clears any suspicion. If the member is marked as
+     * failed or left, sends it that record so that it can refute the record.
      */
     private void onAlive(UUID process) {
         Suspicion cleared = suspicions.remove(process);
@@ -496,8 +499,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles the sender's own record. The record is not stored if the sender is still starting, or
-     * if it conflicts with a live process that it does not replace.
+     * Handles the sender's own record. The record is not stored while the sender is still starting.
+     * It is also not stored if another live process has the same name or node ID, unless the sender
+     * is a restart of that process.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -506,10 +510,11 @@ class MembershipProtocol {
         }
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
-                // Send the current name holder's record to the sender. If the sender has a
-                // different address, it then contacts the holder directly. If it has the same
-                // address, this is probably a delayed message from an exited process. A sender
-                // that is still running refutes the holder's record.
+                // Another live process holds the sender's name or ID, so send that holder's record
+                // to the sender. A sender at a different address then contacts the holder
+                // directly. A message from the holder's own address was probably delayed and comes
+                // from a process that has exited. If that sender is in fact still running, it
+                // refutes the holder's record.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -538,8 +543,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether the stored record of the sender's process differs from the record that it
-     * sent and is not older. The sender must see the stored record in order to refute it.
+     * Returns whether the stored record contradicts the record that a process sent about itself.
+     * This is the case if the stored record is live, belongs to the same process, differs from the
+     * sent record, and is not older. The sender must see the stored record in order to refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
         return stored.isLive()
@@ -637,8 +643,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns the stored records of other live members that refute failure reports in {@code
-     * records}.
+     * Finds the outdated failure reports in {@code records}, and returns the stored live records
+     * that refute them. This node's own record is excluded.
      */
     private List<MemberRecord> refutations(List<MemberRecord> records) {
         return records.stream()
@@ -649,8 +655,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Starts probing a member that was reported as failed, and sends it the report so that it can
-     * refute it.
+     * Starts probing a member that was reported as failed. Also sends the report to the member, so
+     * that the member can refute it.
      */
     private void suspect(MemberRecord member, MemberRecord failure) {
         if (detector.suspect(member)) {
@@ -663,8 +669,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Discards pending suspicions and delays new ones after this node was stalled or considered
-     * failed. It may have missed refutations in the meantime.
+     * Discards pending suspicions and delays new ones. Called after this node was stalled or
+     * considered failed, because it may have missed refutations during that time.
      */
     private void resetSuspicions() {
         suspicions.clear();
@@ -719,7 +725,7 @@ class MembershipProtocol {
                 confirm(
                         earlier.process(),
                         true); // The merge has already replaced the earlier process's record unless
-                               // that process had a different
+                // that process had a different
                 // name.
             }
         }
@@ -758,9 +764,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles a direct message from another process that has this node's name or ID. A message from
-     * this node's address comes from its previous process and is ignored. Otherwise the process
-     * with the longer uptime keeps the name.
+     * Handles a direct message from another process that has this node's name or ID. The process
+     * with the longer uptime keeps the name. A message from this node's own address is ignored,
+     * because its sender is this node's previous process.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
         if (isPreviousLocalProcess(record)) {

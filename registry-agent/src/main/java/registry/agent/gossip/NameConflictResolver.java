@@ -3,14 +3,15 @@ package registry.agent.gossip;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * The state that decides whether this node may keep its name and node ID.
+ * The state that decides whether this node may keep its name and node ID. There are two kinds of
+ * evidence for a conflict:
  *
  * <ul>
- *   <li>A <em>report</em> by another member that the name is taken only delays startup, because the
- *       reporter may not know yet that the holder has exited.
- *   <li>A <em>claim</em> is a direct message from an older process at another address. If claims
- *       continue for {@link #CONFLICT_TIMEOUT_MILLIS}, this node must stop, unless the cluster has
- *       already accepted it.
+ *   <li>A <em>report</em> is another member's statement that the name is taken. Reports only delay
+ *       startup, because the reporter may not know yet that the name's holder has exited.
+ *   <li>A <em>claim</em> is a direct message from an older process that has the same name or node
+ *       ID and a different address. If claims continue for {@link #CONFLICT_TIMEOUT_MILLIS}, this
+ *       node must stop. A node that the cluster has already accepted keeps running.
  * </ul>
  *
  * <p>All times are in milliseconds. This class is thread-safe.
@@ -19,8 +20,8 @@ final class NameConflictResolver {
     private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The time without a new report or claim after which a conflict is over. An active conflict is
-     * repeated every 500 ms.
+     * The time without a new report or claim after which a conflict is considered over. While a
+     * conflict lasts, a new report or claim arrives about every 500 ms.
      */
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
@@ -108,9 +109,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records another member's report that a different process has this node's name or ID. Reports
-     * delay startup until they stop, the holder refuses a connection, or {@link
-     * #CONFLICT_TIMEOUT_MILLIS} has passed.
+     * Records another member's report that a different process has this node's name or ID. Startup
+     * is delayed until the reports stop, the other process's address refuses a connection, or
+     * {@link #CONFLICT_TIMEOUT_MILLIS} has passed.
      */
     synchronized void onConflictReported(long now) {
         reports.add(now);
@@ -136,11 +137,11 @@ final class NameConflictResolver {
     }
 
     /**
-     * Returns whether startup may continue. Startup waits while claims are active, and while
-     * reports are active but for no longer than {@link #CONFLICT_TIMEOUT_MILLIS}.
+     * Returns whether startup may continue. Startup waits for as long as claims keep arriving. It
+     * also waits while reports keep arriving, but for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
      *
-     * @param expectsOthers whether other members may exist, in which case startup waits up to one
-     *     second for their records
+     * @param expectsOthers whether other members may exist. If true, startup waits up to one second
+     *     for their records.
      * @param since the time at which this node started to wait
      */
     synchronized boolean canProceed(long now, boolean expectsOthers, long since) {

@@ -24,8 +24,8 @@ sealed interface ProtocolAction {
     record Ping(InetSocketAddress to, boolean wantsAck) implements ProtocolAction {}
 
     /**
-     * A request to close the connection to a failed process. While it stays open, the transport
-     * rejects connections from a new process at that address.
+     * A request to close the connection to a failed process. While that connection stays open, the
+     * transport rejects connections from a new process at the same address.
      */
     record Disconnect(InetSocketAddress from) implements ProtocolAction {}
 
@@ -60,8 +60,8 @@ sealed interface ProtocolAction {
      * A notification that a neighbor's heartbeats do not arrive, although the neighbor responds to
      * pings.
      *
-     * @param neighbor the affected neighbor, or null if the heartbeats of all neighbors arrive
-     *     again
+     * @param neighbor the affected neighbor, or null to report that heartbeats are no longer
+     *     missing
      */
     record HeartbeatsMissing(@Nullable MemberRecord neighbor) implements ForAgent {}
 

@@ -101,8 +101,8 @@ final class RetryJoin {
     }
 
     /**
-     * Returns an incarnation that is greater than the initial incarnation of every earlier process
-     * with the same data directory.
+     * Returns the initial incarnation of this process. It is greater than the initial incarnation
+     * of every earlier process that used the same data directory.
      */
     long incarnation() {
         return incarnation;
@@ -173,10 +173,10 @@ final class RetryJoin {
     }
 
     /**
-     * Replaces the remembered members, which allow a cluster to form again after all its agents
-     * have restarted. Does not block.
+     * Replaces the remembered members in memory. Their addresses allow a cluster to form again
+     * after all its agents have restarted. Does not block.
      *
-     * @return whether the members have changed, in which case the caller must call {@link #write}
+     * @return whether the members have changed. If so, the caller must call {@link #write}.
      */
     boolean remember(Collection<MemberRecord> members) {
         Map<String, String> next = new TreeMap<>();

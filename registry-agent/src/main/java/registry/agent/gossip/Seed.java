@@ -4,11 +4,12 @@ import java.net.InetSocketAddress;
 import registry.common.net.IpAddresses;
 
 /**
- * An address at which a member may be found.
+ * An address at which a member may be found. It is either a join address, where any member of the
+ * datacenter may respond, or the remembered address of a particular node. A different node at a
+ * remembered address ignores the request.
  *
- * @param nodeId the ID of the node that was last seen at a remembered address; any other node there
- *     ignores the request. Empty for a join address, where any member of the datacenter may
- *     respond.
+ * @param nodeId the ID of the node that was last seen at a remembered address; empty for a join
+ *     address
  */
 record Seed(InetSocketAddress address, String nodeId) {
     static Seed joinAddress(InetSocketAddress address) {

@@ -55,8 +55,8 @@ final class AllowedHosts {
     }
 
     /**
-     * Returns whether the name cannot exist in public DNS. Examples are container names and the
-     * Kubernetes service names that a sidecar proxy passes on.
+     * Returns whether the name cannot exist in public DNS. Examples are container names, and
+     * Kubernetes service names in requests forwarded by a sidecar proxy.
      */
     static boolean isPrivate(String host) {
         String name = normalize(host);
@@ -74,8 +74,9 @@ final class AllowedHosts {
     }
 
     /**
-     * Returns whether the name is an IP address. No top-level domain starts with a digit, so forms
-     * such as {@code 127.1} and {@code 0x7f.1} also count.
+     * Returns whether the name is an IP address. Any name whose last label starts with a digit
+     * counts, because no top-level domain does. This also covers unusual notations such as {@code
+     * 127.1} and {@code 0x7f.1}.
      */
     private static boolean isAddress(String name) {
         String last = name.substring(name.lastIndexOf('.') + 1);

@@ -21,14 +21,14 @@ import registry.rpc.RouteFlag;
  */
 final class BodyReader {
     /**
-     * The maximum number of bytes beyond the size limit that are read and discarded, so that the
-     * client can receive the error response.
+     * How many bytes beyond the size limit are still read and discarded. Draining an oversized body
+     * lets the client receive the error response.
      */
     private static final long MAX_DRAINED_EXCESS_BYTES = 8 << 20;
 
     /**
-     * The maximum body size that is drained for a request that was rejected based on its headers,
-     * as in Go's net/http.
+     * The maximum number of body bytes to drain after a request was rejected based on its headers.
+     * The value matches Go's net/http.
      */
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
@@ -99,8 +99,9 @@ final class BodyReader {
     }
 
     /**
-     * Releases the body's quota. Called when the handler returns, because the client may take
-     * arbitrarily long to read the response.
+     * Releases the quota that the request body holds. This is called as soon as the handler
+     * returns, not when the request completes, because the client may take arbitrarily long to read
+     * the response.
      */
     static void release(Request request) {
         if (request.getAttribute(PERMIT_ATTRIBUTE) instanceof ClientQuota.Permit permit) {
@@ -175,8 +176,8 @@ final class BodyReader {
     }
 
     /**
-     * Estimates the size of a body after decoding. The operations of a transaction are filled in
-     * with default values and serialized again, which can make a short body many times longer.
+     * Estimates the size of a body after decoding. A short transaction body can grow many times
+     * larger, because its operations are filled in with default values and serialized again.
      */
     private static long decodedSize(Route route, long bytes) {
         return route.is(RouteFlag.TXN_BODY)

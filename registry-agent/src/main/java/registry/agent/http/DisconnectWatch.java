@@ -16,12 +16,15 @@ import org.eclipse.jetty.util.Callback;
  * A detector for client disconnects during a blocking HTTP/1 request.
  *
  * <p>Jetty does not read from a connection while a request is being handled, so it would not notice
- * a FIN or RST until it writes the response. This class registers the read interest in the
- * meantime. Any bytes that arrive belong to the next pipelined request and are passed to the
+ * a FIN or RST until it writes the response. This class watches the socket for input during that
+ * time. Any bytes that arrive belong to the next pipelined request and are passed to the
  * connection's buffer.
  */
 final class DisconnectWatch implements Callback {
-    /** The sentinel failure with which the watch cancels its read interest. */
+    /**
+     * The sentinel exception that is passed to Jetty to cancel the read interest. It does not
+     * indicate a disconnect.
+     */
     private static final Throwable RESPONSE_COMPLETED =
             new Throwable("response completed", null, false, false) {
                 private static final long serialVersionUID = 1L;
@@ -51,12 +54,12 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Starts watching for a disconnect. Must be called before the response is written and, with
-     * HTTP/1, only for a request without a body. If pipelined requests fill the buffer, a
-     * disconnect is not detected until the response is written.
+     * Starts watching for a disconnect. Must be called before the response is written. With HTTP/1,
+     * the request must not have a body. If pipelined requests fill the buffer, a disconnect is not
+     * detected until the response is written.
      *
-     * @param onDisconnect called when the client disconnects, possibly after the response; must not
-     *     block
+     * @param onDisconnect called when the client disconnects, which may be after the response has
+     *     been sent. Must not block.
      */
     static void start(Request request, Runnable onDisconnect) {
         if (isHttp2(request)) {
@@ -101,7 +104,10 @@ final class DisconnectWatch implements Callback {
         }
     }
 
-    /** Handles a readable connection, which has either pipelined data or reached end of stream. */
+    /**
+     * Called when the connection becomes readable, because either pipelined data has arrived or the
+     * client has closed the connection.
+     */
     @Override
     public void succeeded() {
         if (readAhead()) {

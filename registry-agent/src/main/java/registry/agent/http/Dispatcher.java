@@ -130,8 +130,8 @@ final class Dispatcher {
     }
 
     /**
-     * Enforces the permissions that this agent checks locally, and rejects a request for another
-     * datacenter if the route cannot serve it.
+     * Enforces the permissions that this agent checks locally. Also rejects a request for a remote
+     * datacenter if the route supports only the local one.
      */
     private void authorize(Routed routed) {
         ApiRequest request = routed.request();

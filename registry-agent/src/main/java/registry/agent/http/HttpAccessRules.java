@@ -49,14 +49,16 @@ final class HttpAccessRules {
     }
 
     /**
-     * Returns why the {@code Host} header of a request is rejected, or null if it is accepted.
+     * Returns the reason for rejecting the {@code Host} header of a request, or null if the header
+     * is accepted.
      *
      * <p>In a DNS rebinding attack, a web page points its own domain name at the agent. The browser
      * then treats the agent as the page's origin, and only {@code Host} reveals the attack. The
      * check always applies to {@linkplain BrowserDetector browsers}. Other clients are checked only
      * if they connect from a loopback address and the host could be a public DNS name.
      *
-     * @param client the client's address, or null on a Unix socket, which a web page cannot reach
+     * @param client the client's address, or null on a Unix socket. A web page cannot reach a Unix
+     *     socket.
      */
     @Nullable String hostError(
             @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
@@ -78,7 +80,10 @@ final class HttpAccessRules {
         return Objects.requireNonNullElse(headers.apply("Host"), "localhost");
     }
 
-    /** Returns whether a browser sent the request for a page of another, untrusted origin. */
+    /**
+     * Returns whether a browser sent the request on behalf of a page from a different, untrusted
+     * origin.
+     */
     boolean isCrossSite(UnaryOperator<@Nullable String> headers) {
         String origin = headers.apply("Origin");
         String site = headers.apply("Sec-Fetch-Site");

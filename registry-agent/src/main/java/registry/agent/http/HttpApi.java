@@ -57,8 +57,8 @@ public final class HttpApi implements AutoCloseable {
     private static final int MAX_THREADS = 32;
 
     static {
-        // Jetty would otherwise start the JVM's MBean server to detect this value, which takes 8%
-        // of the startup CPU time.
+        // Set this value explicitly. To detect it, Jetty would start the JVM's MBean server, and
+        // that accounts for 8% of the startup CPU time.
         System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
     }
 
@@ -192,7 +192,8 @@ public final class HttpApi implements AutoCloseable {
         }
         response.getHeaders().put(HttpHeader.CONTENT_TYPE, ApiResponse.TEXT);
         response.getHeaders().put("X-Content-Type-Options", "nosniff");
-        // Jetty closes the connection after most of these errors, so the client must be informed.
+        // Jetty closes the connection after most of these errors, so tell the client not to reuse
+        // it.
         response.getHeaders().put(HttpHeader.CONNECTION, "close");
         Content.Sink.write(response, true, HttpStatus.getMessage(status), callback);
         return true;

@@ -29,7 +29,8 @@ import registry.rpc.Header;
 
 /**
  * The Javalin application that calls the handlers of {@linkplain Route#isOrdinary ordinary} routes
- * and writes their responses.
+ * and writes their responses. Ordinary routes are all routes except reads, blocking routes and
+ * frequently called routes.
  *
  * <p>Javalin and the servlet layer are started lazily on the first such request. This shortens
  * startup, and many agents never need them.
@@ -90,8 +91,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
             throws Exception {
         var abortable = new AbortableResponse(request, response);
         request.setAttribute(CALL_ATTRIBUTE, new Call(call, abortable));
-        // Give Javalin the route's own path, because the request was matched by Go's routing
-        // rules, which Javalin does not implement.
+        // Give Javalin the path of the matched route instead of the request path. The request was
+        // matched with Go's routing rules, and Javalin does not implement those.
         HttpURI path = HttpURI.from(route.path());
         context().handle(Request.serveAs(request, path), abortable, callback);
     }
@@ -141,8 +142,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
         response.setStatus(result.status());
         response.setContentType(result.contentType());
         if (result.contentType() != null) {
-            // Set the header directly to match Consul exactly. The servlet layer would remove a
-            // space from it.
+            // Set the header directly to match Consul exactly. The servlet layer would remove the
+            // space before "charset".
             call(context)
                     .response()
                     .getHeaders()
@@ -159,8 +160,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
     }
 
     /**
-     * Handles a failure while writing a response: aborts it if it is committed, and otherwise sends
-     * an error.
+     * Handles a failure while writing a response. If the headers have already been sent, aborts the
+     * response. Otherwise sends an error response.
      */
     private static void fail(Exception cause, Context context) {
         try {

@@ -17,11 +17,14 @@ import registry.rpc.ApiResponse;
 
 /**
  * The middleware that enforces {@code limits.http_max_conns_per_client}. Requests on excess
- * connections get status 429. When the total connection limit is reached, the client with the most
- * connections loses its least recently used one.
+ * connections get status 429. When the total connection limit is reached, the limiter closes the
+ * least recently used connection of the client that has the most connections.
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
-    /** How long an excess connection stays open to receive a request and the 429 response. */
+    /**
+     * How long an excess connection stays open, so that the client can send a request and receive
+     * the 429 response.
+     */
     private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 
     private final int limit;

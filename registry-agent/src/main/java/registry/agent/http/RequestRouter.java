@@ -34,8 +34,9 @@ final class RequestRouter {
     private static final ApiResponse UNPRINTABLE = ApiResponse.empty(400);
 
     /**
-     * The response to a KV write with a non-canonical path. It is not redirected, because clients
-     * follow a redirect without the body and would store an empty value under another key.
+     * The response to a KV write with a non-canonical path. Such a write is rejected instead of
+     * redirected. Clients drop the body when they follow a redirect, so they would store an empty
+     * value under a different key.
      */
     private static final ApiResponse NON_CANONICAL_KEY =
             ApiResponse.text(
@@ -151,8 +152,9 @@ final class RequestRouter {
     }
 
     /**
-     * Returns whether the path may end with a service or check ID. Such paths are not cleaned or
-     * filtered, because an ID can contain any character and clients must be able to deregister it.
+     * Returns whether the path may end with a service or check ID. Such paths are exempt from
+     * normalization and from the filter for unprintable characters. An ID can contain any
+     * character, and clients must still be able to deregister it.
      */
     private static boolean isRegistrationPath(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");

@@ -48,7 +48,8 @@ final class ResponseWriter {
     }
 
     /**
-     * Returns an in-memory response, compressed if it is large enough and the client accepts gzip.
+     * Returns the response with a gzip-compressed body if the body is large enough and the client
+     * accepts gzip. Otherwise returns the response unchanged.
      */
     ApiResponse compress(Request request, ApiResponse result) {
         return result.body().length >= Gzip.MIN_BYTES && Gzip.isAccepted(request, result)

@@ -5,8 +5,9 @@ import registry.rpc.acl.Permission;
 /** The ACL check that decides whether an alias check may copy the output of another local check. */
 public interface AliasPermissions {
     /**
-     * Returns whether a token has a permission, without blocking. If the token has not been
-     * resolved yet, returns false and runs {@code onResolved} on another thread once it has been.
+     * Returns whether a token has a permission. Does not block. If the token has not been resolved
+     * yet, returns false and runs {@code onResolved} on another thread when the resolution
+     * completes.
      */
     boolean allows(String secret, Permission permission, Runnable onResolved);
 }

@@ -85,8 +85,8 @@ final class CatalogSync implements AutoCloseable {
     private static final Duration WATCH_FAILURE_JITTER = Duration.ofSeconds(5);
 
     /**
-     * The debounce delay between a catalog change and the full sync that it triggers. The delay is
-     * repeated while this agent keeps pushing changes.
+     * The debounce delay between a catalog change and the full sync that it triggers. While this
+     * agent keeps pushing changes, the delay is extended, up to {@code MAX_DEBOUNCE_DELAY}.
      */
     private static final Duration DEBOUNCE_DELAY = Duration.ofSeconds(1);
 
@@ -158,7 +158,8 @@ final class CatalogSync implements AutoCloseable {
     /**
      * Starts the anti-entropy thread.
      *
-     * @param beforeFirstSync receives this node's checks from the catalog before any is overwritten
+     * @param beforeFirstSync called once with this node's checks as they appear in the catalog,
+     *     before the first full sync overwrites them
      */
     void start(Consumer<List<HealthCheck>> beforeFirstSync) {
         this.beforeFirstSync = beforeFirstSync;
@@ -290,8 +291,8 @@ final class CatalogSync implements AutoCloseable {
 
     /**
      * Starts a full sync and returns the groups that may differ from the catalog. If this node's
-     * entries are too large to read, returns all known groups so that local changes are still
-     * pushed.
+     * catalog entries exceed the response size limit, the comparison is skipped and all known
+     * groups are returned. Local changes are then still pushed.
      */
     private Collection<String> beginFullSync() throws InterruptedException {
         try {
@@ -366,7 +367,8 @@ final class CatalogSync implements AutoCloseable {
 
     /**
      * Records the catalog's entry as the acknowledged state of a group. Does nothing if the group
-     * was pushed or invalidated since the full sync began, because the entry may then be stale.
+     * was pushed or invalidated after the full sync began. In that case the entry that was read may
+     * already be stale.
      */
     private void recordCatalogState(
             String group, @Nullable SyncEntry before, @Nullable SyncEntry remote) {
@@ -430,8 +432,9 @@ final class CatalogSync implements AutoCloseable {
      * Pushes the groups concurrently and blocks until all pushes have completed. A group that the
      * servers reject is retried by the next full sync.
      *
-     * @throws ApiException if a push fails with a transient error, which skips the remaining
-     *     groups, or with an internal server error, which does not
+     * @throws ApiException if a push fails with a transient error or an internal server error.
+     *     After a transient error, the remaining groups are skipped. After an internal error, they
+     *     are still pushed.
      */
     static void pushAll(Collection<String> groups, Consumer<String> push) {
         var failure = new AtomicReference<@Nullable ApiException>();
@@ -583,10 +586,10 @@ final class CatalogSync implements AutoCloseable {
     /**
      * Sends one registration request.
      *
-     * <p>A service token may lack write permission on the node, so changed node data is first sent
-     * separately with the agent's token. If that request is denied, the service is still
-     * registered. A service only requires its node to exist, and the leader registers a node for
-     * every gossip member.
+     * <p>A service token may lack write permission on the node. Changed node data is therefore sent
+     * first, in a separate request with the agent's token. If that request is denied, the service
+     * is still registered. This works because a service only needs its node to exist, and the
+     * leader registers a node for every gossip member.
      *
      * @param secret the ACL token, or empty for the agent's token
      */
@@ -608,7 +611,7 @@ final class CatalogSync implements AutoCloseable {
             }
             withNode = false;
         }
-        // The servers copy the tags from the service.
+        // Omit the service tags from the checks, because the servers copy them from the service.
         List<HealthCheck> withoutTags =
                 checks.stream().map(check -> check.with(c -> c.serviceTags = List.of())).toList();
         var registration = CatalogRegistration.on(node, service, withoutTags, !withNode);

@@ -13,8 +13,8 @@ final class CheckIds {
     private CheckIds() {}
 
     /**
-     * Returns the checks of a service with their default IDs and names and the service ID filled
-     * in.
+     * Returns the checks of a service, with the service ID set and with defaults for missing check
+     * IDs and names.
      */
     static List<CheckDefinition> ofService(ServiceDefinition service) {
         List<CheckDefinition> named = new ArrayList<>();

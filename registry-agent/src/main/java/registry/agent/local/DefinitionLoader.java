@@ -198,9 +198,9 @@ record DefinitionLoader(
     }
 
     /**
-     * Validates a check before registration. A definition from a file is not checked against the
-     * {@link FieldLimits}. If it exceeds them, the servers reject it later, which does not affect
-     * the agent's other services.
+     * Validates a check before registration. The {@link FieldLimits} are enforced here only for API
+     * registrations. An oversized definition from a file is rejected later by the servers, so it
+     * does not affect the agent's other services.
      *
      * @throws ApiException REFUSED for a script check that is not allowed from this source;
      *     BAD_REQUEST if a limit is exceeded
@@ -223,8 +223,8 @@ record DefinitionLoader(
     }
 
     /**
-     * Verifies that every service that a standalone check refers to is defined in a file or
-     * registered through the API.
+     * Verifies that the service of each standalone check exists, either in a configuration file or
+     * as an API registration.
      */
     private void requireServices(Definitions files) {
         Set<String> known = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);

@@ -33,7 +33,10 @@ final class LocalCheck {
     /** The timer that syncs a deferred output change to the catalog. */
     Timers.@Nullable Timer deferredSync;
 
-    /** The previous output, which the catalog keeps while an update is deferred; otherwise null. */
+    /**
+     * The output that the catalog still shows while the sync of a newer output is deferred. Null if
+     * no sync is deferred.
+     */
     @Nullable String deferredOutput;
 
     boolean removed;
@@ -115,7 +118,10 @@ final class LocalCheck {
         }
     }
 
-    /** Returns whether the catalog has a failure that is newer than the restored result. */
+    /**
+     * Returns whether the catalog shows a warning or critical status that is newer than the result
+     * restored from disk.
+     */
     boolean missedFailure(HealthCheck inCatalog) {
         Instant since = inCatalog.since();
         return restored
@@ -128,11 +134,11 @@ final class LocalCheck {
     }
 
     /**
-     * Applies a check result.
+     * Applies a check result. The result is ignored if the check has been removed. A TTL expiration
+     * is also ignored if an update has reset the TTL in the meantime.
      *
      * @param isTtlUpdate whether the result resets the TTL
-     * @return the changes, or null if the result is obsolete because the check was removed or its
-     *     TTL was reset after it expired
+     * @return the changes, or null if the result was ignored
      */
     @Nullable Update updateStatus(
             String status, String output, boolean isTtlUpdate, Timers timers) {
@@ -169,13 +175,19 @@ final class LocalCheck {
         return timers.now().truncatedTo(ChronoUnit.MILLIS);
     }
 
-    /** Returns the check as it should appear in the catalog, without a deferred output change. */
+    /**
+     * Returns the check as it should appear in the catalog. While the sync of an output change is
+     * deferred, the returned check has the previous output.
+     */
     HealthCheck catalogView() {
         String output = deferredOutput;
         return output == null ? view : view.with(c -> c.output = output);
     }
 
-    /** Returns the row for the current result and records its TTL deadline as stored. */
+    /**
+     * Returns the database row for the current result, and updates {@code storedDeadlineMillis} to
+     * the TTL deadline in that row.
+     */
     LocalStore.Result resultToStore() {
         Duration ttlDuration = definition.ttl();
         storedDeadlineMillis =

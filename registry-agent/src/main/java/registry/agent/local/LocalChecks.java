@@ -32,12 +32,15 @@ import registry.rpc.acl.Permission;
 final class LocalChecks implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalChecks.class);
 
-    /** Captures the scheme and host of a URL. Its other parts may contain credentials. */
+    /**
+     * Matches a URL and captures only its scheme and host, because the other parts may contain
+     * credentials.
+     */
     private static final String URL_PATTERN = "(https?://)(?:[^/@\\s]*@)?([^/?\\s\"]+)[^\\s\"]*";
 
     /**
-     * The limit on evaluation passes over chained aliases, which prevents an endless loop on a
-     * cycle.
+     * The maximum number of evaluation passes over chained aliases. The limit prevents an endless
+     * loop if the aliases form a cycle.
      */
     private static final int MAX_ALIAS_STEPS = 16;
 
@@ -177,8 +180,9 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Runs a re-registered check immediately, or resets its TTL. The check keeps its state, but the
-     * service may have just been restarted.
+     * Runs a re-registered check immediately or, for a TTL check, resets the TTL. The check keeps
+     * its last result, but that result may be outdated because services often re-register after a
+     * restart.
      */
     private void restart(LocalCheck check) {
         CheckScheduler.Job job = localTables.withLock(() -> check.job);
@@ -219,9 +223,9 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Restores failures that reached the catalog but not the disk before the last restart, for
-     * example because of a power failure or a hung disk. Otherwise anti-entropy would overwrite
-     * them with the older stored result.
+     * Restores check failures that reached the catalog before the last restart but were not written
+     * to disk. This can happen after a power failure or with a hung disk. Without this step,
+     * anti-entropy would overwrite those failures with the older stored results.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
         for (HealthCheck catalogCheck : inCatalog) {

@@ -107,8 +107,9 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Sets the listener for registrations that the servers reject. It receives the current reasons
-     * by lowercase service ID, with an empty key for the node.
+     * Sets the listener for registrations that the servers reject. The listener receives a map from
+     * lowercase service ID to the current rejection reason. The empty key stands for the node
+     * itself.
      */
     public void onRejections(Consumer<Map<String, String>> listener) {
         catalogSync.onRejections(listener);
@@ -205,7 +206,8 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Returns the checks that determine a service's health: the node-level checks, then its own.
+     * Returns the checks that determine a service's health: the node-level checks, followed by the
+     * service's own checks.
      */
     public List<HealthCheck> checksOf(String serviceId) {
         awaitLoaded();
@@ -394,7 +396,8 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * Blocks until loading is complete, so that callers cannot see or modify partially loaded
-     * state. The loader would mistake a concurrent API registration for a definition from a file.
+     * state. Without this wait, the loader could mistake a concurrent API registration for a
+     * definition from a file.
      */
     private void awaitLoaded() {
         try {
@@ -409,7 +412,7 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * Stops anti-entropy and waits for its thread to exit. Call this before the node leaves the
-     * cluster, so that it is not registered again.
+     * cluster, so that anti-entropy does not register the node again.
      */
     public void stopSync() throws InterruptedException {
         catalogSync.close();

@@ -43,7 +43,10 @@ public final class LocalStore implements WatchStore {
     private static final byte[] NODE_ID = {'n'};
     private static final String RESULTS_LOST = "l";
 
-    /** The age after which a TTL update stops waiting for a pending write. */
+    /**
+     * How long a write may be pending before the disk is considered stalled. TTL updates do not
+     * wait for a stalled write.
+     */
     private static final Duration STALL_TIMEOUT = Duration.ofMillis(500);
 
     private static final List<String> STATUSES =
@@ -101,8 +104,8 @@ public final class LocalStore implements WatchStore {
     }
 
     /**
-     * Returns the configured node ID, or else the stored one, or else a new random one. The ID is
-     * durable when this method returns.
+     * Returns the node ID. In order of preference, this is the configured ID, the stored ID or a
+     * new random ID. The ID is durable when this method returns.
      */
     public String nodeId(String configured) {
         byte[] stored = store.get(NodeStore.LOCAL, NODE_ID);
@@ -284,7 +287,7 @@ public final class LocalStore implements WatchStore {
 
     /** Writes a batch without an fsync and returns the database's sequence number. */
     private long write(Map<String, byte @Nullable []> rows) {
-        // Services often register the same definition again. Skipping it saves an fsync.
+        // Services often re-register an unchanged definition. Skipping the write saves an fsync.
         rows.entrySet().removeIf(row -> isStoredDefinition(utf8(row.getKey()), row.getValue()));
         if (!rows.isEmpty()) {
             ColumnFamilyHandle family = store.family(NodeStore.LOCAL);

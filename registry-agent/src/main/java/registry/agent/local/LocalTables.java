@@ -29,12 +29,13 @@ import registry.rpc.acl.Resource;
 
 /**
  * The in-memory tables of this node's services and checks, guarded by this object's lock. No I/O
- * happens under the lock: a method that changes a definition returns a {@link ChangeSet}, and the
- * caller starts and stops the checks and persists and syncs the change.
+ * happens under the lock. Instead, a method that changes a definition returns a {@link ChangeSet}.
+ * The caller then starts and stops the affected checks, persists the change and syncs it to the
+ * catalog.
  *
- * <p>IDs are case-insensitive, as in the catalog. A <em>group</em> is the unit of anti-entropy. It
- * is either a service with its checks, named by the lowercase service ID, or the node-level checks,
- * named {@link #NODE}.
+ * <p>IDs are case-insensitive, as in the catalog. A <em>group</em> is the unit of anti-entropy.
+ * Each service forms a group with its checks, named by the lowercase service ID. The node-level
+ * checks form one more group, named {@link #NODE}.
  */
 final class LocalTables {
     /** The name of the group that holds the node-level checks. */
@@ -137,8 +138,8 @@ final class LocalTables {
     }
 
     /**
-     * Returns the check with the given ID and the checks of other services that were defined with
-     * that ID.
+     * Returns all checks whose definition specified the given ID. This includes checks that were
+     * renamed to {@code ID@SERVICE} because another service already used the ID.
      */
     synchronized List<LocalCheck> checksDefinedAs(String id) {
         List<LocalCheck> all = new ArrayList<>();
@@ -204,8 +205,9 @@ final class LocalTables {
     }
 
     /**
-     * Returns the ACL token with which an alias check reads its target. An empty string selects the
-     * agent's token, and is returned only for a check from a configuration file.
+     * Returns the ACL token that an alias check uses to read its target. An empty string selects
+     * the agent's token. Only a check from a configuration file can fall back to that token; an API
+     * registration falls back to the default or anonymous token.
      */
     String aliasToken(LocalCheck alias) {
         String checkToken = alias.definition.token();
@@ -232,9 +234,9 @@ final class LocalTables {
     // Definition changes
 
     /**
-     * Returns the definition with an ID that no other service's check uses. IDs can collide because
-     * a check's ID defaults to its name, and the catalog identifies a node's checks by ID alone.
-     * The check that is registered later gets the ID {@code ID@SERVICE}.
+     * Returns the definition, with its ID changed to {@code ID@SERVICE} if a check of another
+     * service already uses the ID. Collisions are possible because a check's ID defaults to its
+     * name, and the catalog identifies a node's checks by ID alone.
      */
     @GuardedBy("this")
     private CheckDefinition withUniqueId(CheckDefinition definition) {
@@ -252,8 +254,8 @@ final class LocalTables {
      * @param definitions the embedded checks, with IDs assigned
      * @param replace whether to remove all other checks of the service, except its maintenance
      *     check
-     * @param isReload whether to leave unchanged checks running undisturbed and to remove embedded
-     *     checks that are no longer in the definition
+     * @param isReload whether this is a configuration reload. A reload does not rerun unchanged
+     *     checks, and it removes embedded checks that are no longer in the definition.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized ChangeSet putService(
@@ -426,9 +428,9 @@ final class LocalTables {
     }
 
     /**
-     * Copies the values for which the catalog is authoritative: the time of each check's last
-     * status change and, with {@code enable_tag_override}, the service's tags. The tags are not
-     * copied while a local change to the service is waiting to be pushed.
+     * Copies the catalog's authoritative values into the local state. These are the time of each
+     * check's last status change and, with {@code enable_tag_override}, the service's tags. The
+     * tags are not copied while a local change to the service is waiting to be pushed.
      *
      * @param acknowledged the last acknowledged state, or null if there is none since startup
      * @param remote the group's current state in the catalog

@@ -9,7 +9,7 @@ import registry.api.json.Json;
 
 /**
  * Maintenance mode for the node or a service, implemented as a check that is always critical.
- * Enabling it is idempotent and keeps the original reason.
+ * Enabling maintenance a second time has no effect and keeps the original reason.
  */
 public record MaintenanceMode(LocalState local) {
     private static final String NO_REASON =

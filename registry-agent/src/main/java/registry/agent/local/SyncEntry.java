@@ -46,7 +46,10 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
         return new SyncEntry(other.service == null ? service : other.service, merged);
     }
 
-    /** Returns the service, or null if there is none or {@code other} has an equal one. */
+    /**
+     * Returns this entry's service if it differs from the service in {@code other}, and otherwise
+     * null.
+     */
     @Nullable NodeService serviceNotIn(SyncEntry other) {
         return Objects.equals(service, other.service) ? null : service;
     }
@@ -59,8 +62,9 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
     }
 
     /**
-     * Returns a placeholder with only the IDs, for a group whose state on the servers is unknown.
-     * It differs from any real entry, which forces the next push.
+     * Returns a placeholder that contains only the IDs, for a group whose state on the servers is
+     * unknown. The placeholder differs from every real entry, so the next push sends the service
+     * and checks again.
      */
     SyncEntry unknown() {
         return of(

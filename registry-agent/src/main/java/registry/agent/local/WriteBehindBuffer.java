@@ -49,7 +49,8 @@ final class WriteBehindBuffer {
 
     /**
      * Adds rows to the next batch without blocking. The future completes with the database's
-     * sequence number once these rows and all earlier ones are written, but not yet synced.
+     * sequence number once these rows and all earlier ones are written. The rows are not fsynced at
+     * that point.
      */
     synchronized CompletableFuture<Long> submit(Map<String, byte @Nullable []> rows) {
         Batch batch = next == null ? new Batch() : next;
@@ -94,7 +95,8 @@ final class WriteBehindBuffer {
 
     /**
      * Blocks until all submitted rows are written or the newest batch is older than {@code maxAge}.
-     * On a hung disk that batch stays the newest, so later calls return immediately.
+     * While the disk hangs, new rows are added to that same batch. It is then already too old, so
+     * later calls return immediately.
      */
     void flushUnlessStalled(Duration maxAge) {
         Batch batch = newest();

@@ -177,7 +177,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Sets the logger levels to the most verbose level that the configuration or any tap requires.
+     * Sets the logger levels to the most verbose level that is required by the configuration or by
+     * any tap (a log stream opened with {@code tap}).
      */
     private static synchronized void applyLevels(LoggerContext context) {
         Level configured = configured(context);
@@ -208,8 +209,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         if (logger.startsWith(AGENT_LOGGER)) {
             return selected;
         }
-        // Jetty logs a warning for each malformed request, so any client could fill the log. JRaft
-        // and JGroups are similarly noisy about lost connections and elections.
+        // Only errors from these libraries are logged by default. Jetty logs a warning for each
+        // malformed request, so any client could fill the log. JRaft and JGroups are similarly
+        // noisy about lost connections and elections.
         if (logger.startsWith(JETTY)) {
             // Jetty's debug output contains requests, including their tokens.
             return selected == Level.TRACE ? Level.INFO : Level.ERROR;
@@ -308,7 +310,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * The layout for the console and the log file. It omits events that are enabled only for a tap.
+     * The layout for the console and the log file. It omits events below the configured level. Such
+     * events occur while a log stream opened with {@code tap} requests a more verbose level.
      */
     private static final class LineLayout extends LayoutBase<ILoggingEvent> {
         private final boolean json;
@@ -326,8 +329,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * A filter that drops the errors that JRaft logs when a new leader cannot connect to a peer,
-     * except at trace level. They occur in every failover, because the previous leader is down.
+     * A filter that drops the errors that JRaft logs when a new leader cannot connect to a peer.
+     * These errors are expected in every failover, because the previous leader is down. At trace
+     * level, the filter lets them through.
      */
     private static final class FailoverFilter extends TurboFilter {
         @Override

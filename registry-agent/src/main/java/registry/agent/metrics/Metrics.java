@@ -171,7 +171,8 @@ public final class Metrics {
     }
 
     /**
-     * Returns the metrics of the last completed interval, or of the current one just after startup.
+     * Returns the metrics of the last completed interval. During the first interval after startup,
+     * returns the metrics collected so far.
      */
     public Report report() {
         long currentInterval = clock.millis() / INTERVAL_MILLIS;

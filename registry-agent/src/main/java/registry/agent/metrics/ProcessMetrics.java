@@ -42,8 +42,8 @@ public final class ProcessMetrics implements Metrics.Gauges {
     /**
      * Writes the standard Prometheus process metrics
      * (prometheus.io/docs/instrumenting/writing_clientlibs), and the thread count as {@code
-     * go_goroutines}. Dashboards and alerts for Consul use them. The file descriptor and memory
-     * metrics are omitted on systems without {@code /proc}.
+     * go_goroutines}. Existing dashboards and alerts for Consul depend on these metrics. The file
+     * descriptor and memory metrics are omitted on systems without {@code /proc}.
      */
     static void writeTo(PrometheusFormatter text) {
         int threads = ManagementFactory.getThreadMXBean().getThreadCount();

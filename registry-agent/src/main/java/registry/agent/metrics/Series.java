@@ -54,8 +54,9 @@ public final class Series {
     }
 
     /**
-     * A clock that counts only the forward steps of the wall clock. After a backward step, the
-     * reservoir would otherwise keep every value until the wall clock had caught up.
+     * A clock that follows the wall clock but ignores backward steps. With the plain wall clock, a
+     * backward step would stop the reservoir from expiring values until the clock had caught up
+     * again.
      */
     private static final class ForwardClock extends com.codahale.metrics.Clock {
         private final Clock wallClock;
@@ -134,7 +135,10 @@ public final class Series {
         }
     }
 
-    /** Returns the statistics of an interval, which are empty unless it is one of the last two. */
+    /**
+     * Returns the statistics of an interval. Only the two most recent intervals with values are
+     * retained; any other interval is reported as empty.
+     */
     synchronized Window window(long interval) {
         if (interval == current.interval()) {
             return current;
@@ -172,7 +176,10 @@ public final class Series {
                 .toArray();
     }
 
-    /** Returns at most {@code maxCount} values of the last ten seconds, at evenly spaced ranks. */
+    /**
+     * Returns a representative sample of at most {@code maxCount} values from the last ten seconds.
+     * The values are picked at evenly spaced positions in sorted order.
+     */
     double[] sample(int maxCount) {
         long[] sorted = sortedValues();
         var sample = new double[Math.min(sorted.length, maxCount)];

@@ -26,7 +26,8 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
     private static final ServerRequest SUMMARY = ServerRequest.of(HealthSummaryEndpoint.SUMMARY);
 
     /**
-     * Reports the available gauges, skipping those whose query fails, for example on a follower.
+     * Reports the gauges in order and stops at the first query that fails. On a follower, for
+     * example, the leader-only gauges are omitted.
      */
     @Override
     public void read(Sink sink) {

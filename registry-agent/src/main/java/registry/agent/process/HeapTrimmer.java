@@ -4,18 +4,19 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * A background task that triggers a full garbage collection when the heap has grown. Without it,
- * the serial collector would not collect the old generation until the heap reached its maximum
- * size. That takes about a day on an idle agent and seconds on a busy server.
+ * A background task that triggers a full garbage collection when the heap has grown. Without this
+ * task, the serial collector would not collect the old generation until the heap reached its
+ * maximum size. An idle agent would reach that size in about a day, and a busy server in seconds.
  */
 public final class HeapTrimmer {
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
     private static final long MB = 1 << 20;
 
     /**
-     * The heap growth that is tolerated under load, in addition to half of the heap size after the
-     * last collection. Just after startup, a collection costs as much CPU as 30 writes. This
-     * allowance lets about the first 1,000 writes finish without a collection.
+     * The fixed part of the heap growth that is tolerated under load. The total allowance is this
+     * value plus half of the heap size after the last collection. The fixed part lets about the
+     * first 1,000 writes after startup finish without a collection. At that stage, a collection
+     * costs as much CPU as 30 writes.
      */
     private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 

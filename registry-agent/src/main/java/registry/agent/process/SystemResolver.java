@@ -23,9 +23,9 @@ public final class SystemResolver extends InetAddressResolverProvider {
     }
 
     /**
-     * Wraps the system resolver with a one-second timeout for the local host name. JGroups looks up
-     * that name when it is loaded but does not need the result, and an unresponsive DNS server
-     * would delay startup by ten seconds.
+     * Wraps the system resolver so that a lookup of the local host name times out after one second.
+     * JGroups looks up that name during class loading but does not need the result. Without the
+     * timeout, an unresponsive DNS server would delay startup by ten seconds.
      */
     static InetAddressResolver resolver(InetAddressResolver system, String localHostName) {
         return new InetAddressResolver() {

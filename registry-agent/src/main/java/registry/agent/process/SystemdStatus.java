@@ -115,8 +115,9 @@ public final class SystemdStatus implements AutoCloseable {
     }
 
     /**
-     * Returns false if the connection is refused or the request times out. Any other outcome,
-     * including rejection by a limit or a blocked endpoint, shows that the API is responsive.
+     * Returns whether the HTTP API is responsive. Only a refused connection or a timeout counts as
+     * unresponsive. Any other outcome counts as responsive, even if the request is rejected by a
+     * limit or because the endpoint is blocked.
      */
     static boolean isResponsive(RegistryClient api, Duration timeout) {
         try {

@@ -29,11 +29,13 @@ import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
 /**
- * The binding of a client agent to one cluster. The transport sends the cluster ID in every
- * handshake, so requests reach only servers of that cluster.
+ * Keeps a client agent attached to a single cluster, even if gossip also shows servers of other
+ * clusters. The transport sends the selected cluster ID in every handshake, so requests reach only
+ * servers of that cluster.
  *
- * <p>While gossip shows only the agent's own cluster, this class is idle. Otherwise a background
- * thread polls each server for its identity and passes the results to {@link ClusterSelector}.
+ * <p>This class is idle while gossip shows live servers of the agent's cluster and of no other
+ * cluster. Otherwise a background thread polls each server for its identity and passes the results
+ * to {@link ClusterSelector}.
  */
 public final class ClusterBinding implements AutoCloseable {
     /** The file with the cluster ID, relative to the data directory. */
@@ -129,10 +131,12 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Returns the candidate RPC addresses of the cluster's servers. These are the addresses
-     * advertised in gossip plus the known voters, so that forged gossip cannot hide a voter. The
-     * voters are omitted while this agent is the only gossip member, because no other member would
-     * detect its failure.
+     * Returns the candidate RPC addresses of the cluster's servers: the addresses advertised in
+     * gossip, plus those of the known voters. Including the voters prevents forged gossip from
+     * hiding one of them.
+     *
+     * <p>The voters are omitted while this agent is the only gossip member. The agent should not
+     * register in that state, because no other member could detect that it has failed.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses =
@@ -202,7 +206,8 @@ public final class ClusterBinding implements AutoCloseable {
             boolean wasSettled = false;
             while (true) {
                 if (wasSettled) {
-                    // Idle time does not count toward the timeouts for this cluster's servers.
+                    // The servers were not polled while this thread was idle, so do not count that
+                    // time as unresponsive.
                     selector.markLocalServersAlive(System.nanoTime());
                 }
                 wasSettled = updateOrLog();

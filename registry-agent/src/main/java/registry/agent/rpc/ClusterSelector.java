@@ -23,16 +23,18 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
  * The rules that decide which cluster a client agent belongs to.
  *
  * <ol>
- *   <li>An agent without a cluster selects the cluster at its join addresses, or the only visible
- *       cluster.
+ *   <li>An agent without a cluster selects the cluster at its join addresses. If it finds none
+ *       there and only one cluster is visible, it selects that one.
  *   <li>A successor is a cluster that was recovered from the agent's cluster with {@code
  *       peers.json}. The agent switches to a successor once its own servers have not responded for
  *       {@link #SUCCESSOR_TIMEOUT}, and never switches back.
- *   <li>The agent switches to any other cluster only if its own servers have not responded for
- *       {@link #ADOPTION_TIMEOUT} and a server of that cluster is at one of its join addresses.
- *   <li>The agent never switches to a cluster whose servers responded at the same time as its own.
- *       A successor is exempt from this rule unless one of the agent's servers {@linkplain
- *       ServerIdentity#disproves disproves} its claim to be the successor.
+ *   <li>The agent switches to any other cluster only if two conditions hold: its own servers have
+ *       not responded for {@link #ADOPTION_TIMEOUT}, and a server of the other cluster is at one of
+ *       its join addresses.
+ *   <li>If the servers of another cluster respond at the same time as the agent's own servers, the
+ *       agent rejects that cluster and does not switch to it later. A cluster that reports itself
+ *       as a successor is rejected only if one of the agent's servers also {@linkplain
+ *       ServerIdentity#disproves disproves} that report.
  * </ol>
  *
  * <p>This class does no I/O and does not read the clock. All timestamps are {@link System#nanoTime}
@@ -174,7 +176,8 @@ final class ClusterSelector {
 
     /**
      * Rejects another cluster if one of the agent's own servers has responded since that cluster
-     * was first seen. A successor is rejected only if that server also disproves its claim.
+     * was first seen. If the other cluster reports itself as a successor, the responding server
+     * must also disprove that report.
      */
     private void rejectIfConcurrent(ServerIdentity other, List<Response> localResponses, long now) {
         long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
@@ -203,9 +206,10 @@ final class ClusterSelector {
     }
 
     /**
-     * Returns the cluster found at the most join addresses, with ties broken by the number of
-     * servers. If no cluster is found at a join address, returns the only visible cluster. The
-     * result is empty if the choice is ambiguous or no server of the chosen cluster responds.
+     * Selects the cluster for an agent that has none yet. The cluster found at the most join
+     * addresses wins, and a tie goes to the cluster with more servers. If no cluster is found at a
+     * join address, the only visible cluster wins. The result is empty if there is no single winner
+     * or none of the winner's servers responds.
      */
     private static Optional<String> firstCluster(
             List<MembershipView.Peer> members,

@@ -63,8 +63,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         }
         Target target = selection.target();
         ApiResponse response = target.servers().call(query.waiting(0, Duration.ZERO));
-        // An empty response means that no datacenter has an instance, so return it only if all
-        // datacenters responded.
+        // The caller takes an empty response to mean that no datacenter has an instance. If a
+        // datacenter could not be queried, report that error instead.
         if (selection.lost() != null && isEmpty(response)) {
             throw selection.lost();
         }
@@ -79,8 +79,9 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     private record Target(ServerClient servers, int code) {}
 
     /**
-     * Returns the local datacenter, followed by the others in order of round-trip time. The codes
-     * are assigned by name, so they do not change with that order.
+     * Returns the local datacenter, followed by the remote ones in order of round-trip time. Each
+     * datacenter's code derives from its position in alphabetical order, so it does not change when
+     * round-trip times do.
      */
     private List<Target> targets() {
         List<String> names = serverClient.datacenters();
@@ -112,10 +113,10 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     /**
      * The datacenter selected for a query.
      *
-     * @param elsewhere blocking queries that wait for a passing instance in each preferred
-     *     datacenter that currently has none
-     * @param lost the error from a datacenter that could not be queried, or null if all responded
-     *     or a passing instance was found
+     * @param elsewhere one blocking query for each datacenter that was tried and has no passing
+     *     instance. The query returns when that datacenter's result changes.
+     * @param lost the error from a datacenter that could not be queried. Null if all datacenters
+     *     responded or a passing instance was found.
      */
     private record Selection(
             Target target, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}
@@ -145,9 +146,9 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     }
 
     /**
-     * Returns an error if some datacenters may not have been discovered yet, and otherwise null. To
-     * find out, it queries the nonexistent datacenter "any", which fails with {@code UNREACHABLE}
-     * only while discovery is incomplete.
+     * Returns an error if datacenter discovery is still incomplete, and otherwise null. The test is
+     * a query for the nonexistent datacenter "any". That query fails with {@code UNREACHABLE} only
+     * while discovery is incomplete.
      */
     private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {

@@ -44,7 +44,8 @@ final class RemoteDatacenterClient extends RpcClient {
     private volatile boolean responsive;
 
     /**
-     * The time of the last check that found a responsive server, or of the check that followed it.
+     * The start of the unreachability timeout. It is updated by each check that finds a responsive
+     * server, and by the first check that finds none.
      */
     private volatile long lastResponsiveNanos = System.nanoTime();
 
@@ -151,9 +152,9 @@ final class RemoteDatacenterClient extends RpcClient {
     }
 
     /**
-     * Returns the remote servers as WAN members, with the addresses that this server uses for them.
-     * Their state can be up to 30 seconds old, so this method also requests a refresh for the next
-     * call.
+     * Returns the remote servers as WAN members, with the addresses at which this server reaches
+     * them. The reported state can be up to 30 seconds old. This method also triggers a health
+     * check, so that the next call returns fresher data.
      */
     List<Member> members() {
         requestHealthCheck();

@@ -40,10 +40,13 @@ import registry.rpc.transport.Transport;
  *
  * <p>The client probes the servers with status requests to detect unresponsive servers and leader
  * changes. Probes run every 500 ms while the client is active. While it is idle, the interval grows
- * with the cluster size. Each round probes the next server in round-robin order, unresponsive
- * servers, and servers with pending blocking queries. It probes all servers if no leader is known,
- * or if the client is active and has pending calls. An unresponsive server is avoided, and its
- * pending requests are retried on other servers.
+ * with the cluster size.
+ *
+ * <p>Each round probes one server in round-robin order, all unresponsive servers, and all servers
+ * with pending blocking queries. An active client also probes the server that it uses for stale
+ * reads. A round probes every server if no leader is known, or if the client is active and has
+ * pending calls. The client avoids an unresponsive server and retries that server's pending
+ * requests on another one.
  *
  * <p>This class is thread-safe.
  */
@@ -308,8 +311,9 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Returns the leader that most responsive servers report, or an empty string if none reports
-     * one.
+     * Returns the address of the current leader. If the responsive servers disagree, returns the
+     * address that is reported most often. Returns an empty string if no responsive server knows a
+     * leader.
      */
     @Override
     public String leader() {
@@ -338,8 +342,8 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Returns a field of the leader's status or, if that is empty, the first non-empty value from
-     * another responsive server.
+     * Returns a field of the status that the leader reported. If the leader is unavailable or its
+     * value is empty, returns the first non-empty value from another responsive server.
      */
     private List<String> reportedByServers(Function<RemoteServer.Status, List<String>> field) {
         Candidate leaderCandidate = candidates.get(leader());
@@ -383,8 +387,8 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Moves the pending requests of a lagging server, including blocking queries, to another server
-     * if one is up to date.
+     * If the given server is lagging and another server is up to date, moves the lagging server's
+     * pending requests to another server. This includes blocking queries.
      */
     private void abandonIfLagging(Candidate server) {
         boolean hasCurrentServer =

@@ -212,8 +212,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = clients.get(datacenter);
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
-            // Throw a non-retriable error. Retrying this call would not find a datacenter that is
-            // discovered later; the caller must look it up again.
+            // Throw a non-retriable error. The caller must look up the datacenter again, because a
+            // retry of this call would not see one that is discovered later.
             ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()
@@ -242,8 +242,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the reason if either side rejected the handshake with a {@code retry_join_wan}
-     * server.
+     * Returns the reason why a handshake with a {@code retry_join_wan} server was rejected, whether
+     * by this server or by the remote one. Empty if none was rejected.
      */
     public Optional<String> rejectionReason() {
         return transport.rejectionReason(discoveryDialers.keySet());

@@ -7,10 +7,10 @@ import java.util.function.BooleanSupplier;
 import registry.rpc.membership.MembershipView;
 
 /**
- * The rule that decides whether this server saves the scheduled snapshots. The owner is the first
- * server by name among the live servers that are configured to save snapshots. The owner therefore
- * does not change with the Raft leader. During a network partition, there may be more than one
- * owner.
+ * The rule that decides whether this server is the snapshot owner, meaning the server that saves
+ * the scheduled snapshots. The candidates are the live servers that are configured to save
+ * snapshots, and the candidate whose name sorts first is the owner. The owner therefore does not
+ * change with the Raft leader. During a network partition, there may be more than one owner.
  */
 public record SnapshotOwnerElection(MembershipView members, String self)
         implements BooleanSupplier {

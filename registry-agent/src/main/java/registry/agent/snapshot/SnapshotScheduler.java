@@ -14,9 +14,9 @@ import registry.api.json.GoDuration;
 import registry.common.os.DurableFiles;
 
 /**
- * A background task that saves a snapshot whenever the newest one is at least one interval old,
- * provided that this process is the snapshot owner. A failed snapshot is retried after a minute, or
- * after the interval if that is shorter.
+ * A background task that saves a snapshot whenever the newest one is at least one interval old.
+ * Only the process that is elected as the snapshot owner saves snapshots. A failed snapshot is
+ * retried after a minute, or after the interval if that is shorter.
  */
 public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
@@ -135,8 +135,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     /**
-     * Returns whether {@code time} has elapsed since {@code since}, or the clock has been set back
-     * to before it.
+     * Returns whether {@code time} has elapsed since {@code since}. Also returns true if the clock
+     * has been set back to before {@code since}.
      */
     private static boolean hasPassed(Duration time, Instant since, Instant now) {
         return now.isBefore(since) || !now.isBefore(since.plus(time));

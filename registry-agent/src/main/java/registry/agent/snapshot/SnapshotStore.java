@@ -160,8 +160,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     /**
-     * Writes and fsyncs the snapshot. Only the owner may read the file, because it contains
-     * secrets.
+     * Writes and fsyncs the snapshot. The file is readable only by the user who owns it, because it
+     * contains secrets.
      */
     private static void write(Source source, Path partial)
             throws IOException, InterruptedException {

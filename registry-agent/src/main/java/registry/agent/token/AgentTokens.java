@@ -53,8 +53,9 @@ public final class AgentTokens {
     }
 
     /**
-     * Loads or creates the node secret. It must be persistent, because the servers bind the node to
-     * the first secret that they see.
+     * Loads or creates the node secret, which is the secret of this node's automatically generated
+     * token. The secret must survive restarts, because the servers accept only the first secret
+     * that they see for a node.
      */
     private static String nodeSecret(Path file) throws IOException {
         String stored = Files.exists(file) ? Files.readString(file).strip() : "";
@@ -108,7 +109,10 @@ public final class AgentTokens {
         }
     }
 
-    /** Returns the secret of this node's token. Other members learn only its digest. */
+    /**
+     * Returns the secret of this node's automatically generated token. Other members learn only the
+     * secret's digest.
+     */
     public String nodeSecret() {
         return nodeSecret;
     }

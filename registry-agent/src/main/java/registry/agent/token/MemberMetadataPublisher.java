@@ -11,8 +11,8 @@ import registry.rpc.membership.MembershipView;
 import registry.server.acl.StateTokenResolver;
 
 /**
- * A {@link MembershipView} decorator that adds this agent's metadata to the facts that are
- * published through gossip.
+ * A {@link MembershipView} decorator that adds this agent's metadata to the published facts. Facts
+ * are the key-value pairs that a member shares with other members through gossip.
  */
 public final class MemberMetadataPublisher implements MembershipView {
     private final MembershipView members;
@@ -64,8 +64,9 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     /**
-     * Replaces all facts that have the prefix with at most four new ones, and publishes them. Keys
-     * and values are truncated to 200 characters.
+     * Removes all facts whose keys start with the prefix, adds the first four of the given facts
+     * under that prefix, and publishes the result. The given keys and values are truncated to 200
+     * characters.
      */
     public synchronized void announce(String prefix, Map<String, String> facts) {
         agentFacts.keySet().removeIf(fact -> fact.startsWith(prefix));

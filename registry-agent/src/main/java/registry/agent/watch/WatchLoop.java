@@ -17,8 +17,8 @@ public final class WatchLoop {
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /**
-     * How long a watch waits after an agent restart for this node to register its services and
-     * checks again.
+     * The delay after an agent restart before a changed result is queried again. The delay gives
+     * this node time to register its services and checks again.
      */
     private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 

@@ -90,9 +90,9 @@ final class WatchState {
     }
 
     /**
-     * Returns whether the first result after a restart differed from the stored state, and clears
-     * that flag. Such a difference may be temporary, because this node may not have registered its
-     * services again yet. Always returns false for KV and event watches.
+     * Returns true if the current result is the first since a restart and differs from the stored
+     * state. Later calls return false. The difference may be temporary, because this node may not
+     * have registered its services again yet. Always returns false for KV and event watches.
      */
     boolean takeRestored() {
         boolean wasRestored = restored;

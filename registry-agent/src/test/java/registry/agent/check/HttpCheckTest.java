@@ -233,7 +233,10 @@ class HttpCheckTest {
         assertThat(get(base + "/gzip").output()).endsWith("200 OK Output: fine");
     }
 
-    /** A conversation alternates between the bytes that the proxy expects and its replies. */
+    /**
+     * Each conversation is a list of hex strings that alternate between the bytes that the proxy
+     * expects and the proxy's replies.
+     */
     @ParameterizedTest
     @CsvSource({
         "'', a.b, 050100 0500 0501000303612e620051 05000001000000000000",
@@ -288,8 +291,8 @@ class HttpCheckTest {
     }
 
     /**
-     * Regression test: Fabio registers a check URL with brackets around an IPv4 address, and that
-     * check never passed.
+     * URLs that Go accepts must work even if they are not strictly valid. For example, Fabio
+     * registers a check URL with brackets around an IPv4 address.
      */
     @ParameterizedTest
     @CsvSource(
@@ -409,7 +412,10 @@ class HttpCheckTest {
         }
     }
 
-    /** A camera stream or an event stream has an endless body. */
+    /**
+     * The check must return a result even if the response body never ends, as with a camera stream
+     * or an event stream.
+     */
     @Test
     void usesStatusWhenBodyNeverEnds() throws Exception {
         try (var drip = new ServerSocket(0, 10, LOOPBACK)) {

@@ -655,8 +655,8 @@ class ConfigLoaderTest {
     }
 
     /**
-     * Regression test: an agent with a default policy of deny, but without ACLs enabled, started
-     * and allowed every request.
+     * The agent must not start if ACL settings such as a default policy of deny are present but
+     * ACLs are not enabled. It would otherwise allow every request.
      */
     @ParameterizedTest
     @CsvSource(

@@ -123,8 +123,8 @@ class RequestBodyDecoderTest {
     }
 
     /**
-     * Regression test: a check with an ID of 18,000 characters was registered as part of a service.
-     * It could not be deregistered, because the URL was too long.
+     * The length limit on check IDs must also apply to checks within a service definition. A check
+     * with an overlong ID could not be deregistered, because the URL would be too long.
      */
     @Test
     void rejectsOverlongCheckIdInServiceDefinition() {
@@ -194,8 +194,9 @@ class RequestBodyDecoderTest {
     }
 
     /**
-     * Regression test: four bodies of 1.2 MB kept all CPUs busy for 20 seconds. The test measures
-     * allocated memory instead of time, so that it is reliable on a busy host.
+     * Decoding a body with a huge list or map must stay cheap, so that a few requests cannot keep
+     * all CPUs busy. The test measures allocated memory instead of time, so that it is reliable on
+     * a busy host.
      */
     @ParameterizedTest
     @CsvSource(

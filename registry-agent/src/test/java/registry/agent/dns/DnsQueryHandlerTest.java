@@ -81,7 +81,10 @@ class DnsQueryHandlerTest {
         return new DnsPeer(InetAddress.ofLiteral(address), InetAddress.ofLiteral("9.9.9.9"));
     }
 
-    /** Parsing this packet would block the only UDP receiver thread for a second. */
+    /**
+     * The query must be dropped without being parsed. Parsing it would block the only UDP receiver
+     * thread for a second.
+     */
     @Test
     void dropsQueryWithThousandsOfPointerChains() throws IOException {
         byte[] question = query("web.service.consul.", Type.A).toWire();
@@ -175,7 +178,10 @@ class DnsQueryHandlerTest {
                 .toList();
     }
 
-    /** Regression test: IPv6-only clients could not resolve dual-stack hosts. */
+    /**
+     * A dual-stack host must resolve to both its IPv4 and its IPv6 address, so that IPv6-only
+     * clients can reach it.
+     */
     @Test
     void resolvesIpv4AndIpv6ForDualStackNodes() throws IOException {
         catalog.node("lan", "10.0.0.1", Map.of())
@@ -482,8 +488,8 @@ class DnsQueryHandlerTest {
     }
 
     /**
-     * Resolvers that use QNAME minimization treat NXDOMAIN as proof that the name has no
-     * subdomains.
+     * A name that has subdomains must not produce NXDOMAIN. Resolvers that use QNAME minimization
+     * treat NXDOMAIN as proof that no subdomains exist.
      */
     @ParameterizedTest
     @ValueSource(

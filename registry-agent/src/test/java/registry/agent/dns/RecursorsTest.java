@@ -43,8 +43,8 @@ class RecursorsTest {
     }
 
     /**
-     * Regression test: 1,500 identical unanswered queries prevented local names from being
-     * resolved.
+     * A client that floods the agent with unanswered queries must not prevent other clients'
+     * queries from being resolved.
      */
     @Test
     void evictsPendingQueriesOfBusiestClient() throws Exception {

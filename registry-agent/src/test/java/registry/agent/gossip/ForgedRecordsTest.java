@@ -132,7 +132,10 @@ class ForgedRecordsTest {
         assertThat(observer.table.find("n1").orElseThrow().hasSameIdentity(real)).isTrue();
     }
 
-    /** A node that has just started cannot tell which of two records is forged. */
+    /**
+     * A node that has just started cannot tell which of two records is forged. It must still end up
+     * with the member's real record.
+     */
     @Test
     void memberRefutesForgedRecordThatArrivesBeforeItsOwn() {
         var simulation = new Simulation(1, false);

@@ -30,7 +30,10 @@ import org.junit.jupiter.api.Test;
 import registry.agent.gossip.encryption.GossipSockets;
 
 class GossipTcpTest {
-    /** When a host loses power, its connections stay open at the other end. */
+    /**
+     * When a host loses power, its connections stay open at the other end. Once the stale
+     * connection is closed, a new process at the same address must be able to connect.
+     */
     @Test
     void acceptsNewProcessAtAddressOfDisconnectedPeer() throws Exception {
         int one = freePort();
@@ -53,7 +56,10 @@ class GossipTcpTest {
         }
     }
 
-    /** Regression test: 600 connections that each announced a 1 MB message crashed an agent. */
+    /**
+     * Hundreds of connections that each announce a 1 MB message without sending it must not exhaust
+     * the heap.
+     */
     @Test
     void doesNotAllocateAnnouncedLengthBeforeDataArrives() throws Exception {
         var address = new InetSocketAddress(LOOPBACK, freePort());
@@ -98,7 +104,10 @@ class GossipTcpTest {
         }
     }
 
-    /** Regression test: a 14-byte message that announced a 2 GB array crashed an agent. */
+    /**
+     * The transport must not deserialize the JGroups message format. In that format, a 14-byte
+     * message can make the receiver allocate a 2 GB array.
+     */
     @Test
     void doesNotInstantiateClassNamedInMessage() throws Exception {
         var address = new InetSocketAddress(LOOPBACK, freePort());

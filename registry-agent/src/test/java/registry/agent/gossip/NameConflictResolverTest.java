@@ -62,7 +62,10 @@ class NameConflictResolverTest {
         assertThat(claims(100)).containsOnly(false);
     }
 
-    /** Two clones that start together both pass the check, but a server stores only one of them. */
+    /**
+     * Two nodes with the same name that start together both pass the name check at startup. A
+     * server stores only one of them, and the other must give up.
+     */
     @Test
     void givesUpWhenNoServerHasAcceptedNode() {
         resolver.onMembersReceived();
@@ -70,7 +73,10 @@ class NameConflictResolverTest {
         assertThat(claims(100)).contains(true);
     }
 
-    /** A node starts alone if the other members respond too late. */
+    /**
+     * A node starts alone if the other members respond too late. It must still be accepted once it
+     * has had neighbors for a while.
+     */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {
         assertThat(resolver.canProceed(now, false, now)).isTrue();

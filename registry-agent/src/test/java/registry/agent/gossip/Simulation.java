@@ -41,7 +41,8 @@ final class Simulation {
     private static final int MAX_SEEDS = 10;
 
     /**
-     * How long after receiving a message from a node an observer must not mark that node as failed.
+     * The period after an observer receives a message from a node, during which the observer must
+     * not mark that node as failed.
      */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
@@ -396,7 +397,8 @@ final class Simulation {
             return;
         }
         machine.left = true;
-        // The node notifies only its neighbors, all of which may have just lost power.
+        // The node notifies only its neighbors. If none of them is reachable, no process learns
+        // that it left.
         Set<UUID> neighbors = Neighbors.of(process.id, process.table.all()).all().keySet();
         boolean isHeard =
                 reachable(process).stream().anyMatch(other -> neighbors.contains(other.id));
@@ -482,8 +484,8 @@ final class Simulation {
     }
 
     /**
-     * Returns the reachable processes that know the given one. A process that has only just started
-     * may not know it.
+     * Returns the reachable processes whose member table contains the given process. A process that
+     * has only just started may not have it in its table yet.
      */
     private List<Process> witnesses(Process process) {
         return reachable(process).stream()
@@ -655,8 +657,8 @@ final class Simulation {
         if (now - observer.lastHeardAny > ISOLATION_THRESHOLD_MILLIS && isDeaf(observer.machine)) {
             return;
         }
-        // Ignore nodes that have just started, which the observer does not know yet, and nodes
-        // that have just resumed, which have not responded yet.
+        // Ignore nodes that have just started, because the observer does not know them yet. Also
+        // ignore nodes that have just resumed, because they have not responded yet.
         int reachingCount = 0;
         int all = 0;
         for (Machine machine : machines.values()) {

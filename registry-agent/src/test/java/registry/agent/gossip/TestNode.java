@@ -98,9 +98,9 @@ record TestNode(
     }
 
     /**
-     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take it
-     * before it is used. No port is returned twice. Otherwise, a run that picks 50 random ports
-     * would get a duplicate about 5% of the time.
+     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take the
+     * port before the test binds it. No port is returned twice. Without that guarantee, a run that
+     * picks 50 random ports would get a duplicate about 5% of the time.
      */
     static int freePort() throws IOException {
         while (true) {

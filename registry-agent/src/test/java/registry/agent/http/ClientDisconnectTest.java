@@ -63,7 +63,10 @@ class ClientDisconnectTest {
         }
     }
 
-    /** A filtered read can wait to be scheduled even without an index. */
+    /**
+     * A read with a filter may be queued even if it is not a blocking query, so a disconnect must
+     * cancel it too.
+     */
     @Test
     void cancelsQueuedFilterQueryOnDisconnect() throws IOException {
         api.servers.busy = true;

@@ -35,7 +35,10 @@ class DispatcherTest {
                         """);
     }
 
-    /** After a redirect, a client would write without the body or delete a different key. */
+    /**
+     * These writes must not be redirected. A client that followed the redirect would drop the body
+     * of a PUT, or delete a different key.
+     */
     @Test
     void rejectsWritesToNonCanonicalKeys() throws IOException {
         for (String method : List.of("PUT", "DELETE")) {
@@ -109,7 +112,10 @@ class DispatcherTest {
                 .containsExactly(1);
     }
 
-    /** The web UI needs exact paths to show any key that another client has written. */
+    /**
+     * The web UI must be able to show any key that another client has written, so it needs a way to
+     * bypass path normalization.
+     */
     @Test
     void skipsPathCleaningWithExactHeader() throws IOException {
         for (String key : List.of("a/..//b", "line\nbreak", "\u202ex")) {
@@ -123,8 +129,8 @@ class DispatcherTest {
     }
 
     /**
-     * Go clients send the configured address unchanged, for example with {@code
-     * CONSUL_HTTP_ADDR=:8500}.
+     * Go clients copy the configured address into the {@code Host} header unchanged. For example,
+     * {@code CONSUL_HTTP_ADDR=:8500} results in {@code Host: :8500}.
      */
     @ParameterizedTest
     @CsvSource(
@@ -228,8 +234,8 @@ class DispatcherTest {
     }
 
     /**
-     * Regression test: when the process reached its thread limit, clients never received a
-     * response.
+     * The client must receive a response even if the handler throws an {@code Error}, as happens
+     * when the process reaches its thread limit.
      */
     @Test
     void returns500WhenHandlerThrowsError() throws IOException {

@@ -20,7 +20,10 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/** Verifies that a request does not wait behind the backlog of another address. */
+/**
+ * Verifies that a client's request does not wait behind the queued requests of a client at another
+ * address.
+ */
 class FairnessTest {
     private static final String FLOODER = "127.0.0.3";
     private static final String OTHER = "127.0.0.2";
@@ -79,7 +82,10 @@ class FairnessTest {
         return connected;
     }
 
-    /** Makes each of the flooder's reads occupy its selector until the test ends. */
+    /**
+     * Starts the API so that each read from the flooding client blocks its selector thread for
+     * {@code millis}. The delay applies until the test ends.
+     */
     private AtomicInteger startWithSlowReads(long millis) throws IOException {
         var flooded = new AtomicInteger();
         start(
@@ -99,7 +105,10 @@ class FairnessTest {
         assertThat(other.response().status()).isEqualTo(200);
     }
 
-    /** Each connection has 30 seconds of work, which is longer than the other client waits. */
+    /**
+     * Each flooding connection sends 30 seconds of work. That exceeds the other client's timeout,
+     * so the test fails without fair scheduling.
+     */
     @Test
     void servesOtherClientWhileConnectionsKeepSendingInput() throws IOException {
         AtomicInteger flooded = startWithSlowReads(200);
@@ -118,7 +127,10 @@ class FairnessTest {
         assertOtherClientIsServed();
     }
 
-    /** Each selector has 30 seconds of work, which is longer than the other client waits. */
+    /**
+     * The flood gives each selector 30 seconds of work. That exceeds the other client's timeout, so
+     * the test fails without fair scheduling.
+     */
     @Test
     void servesOtherClientWhileManyConnectionsAreReady() throws IOException {
         AtomicInteger flooded = startWithSlowReads(200);
@@ -138,7 +150,8 @@ class FairnessTest {
                 _ -> released = parsed.incrementAndGet() > flood,
                 client -> {
                     order.add(client);
-                    // Occupy the carrier until the other client's request has arrived.
+                    // Keep the virtual thread's carrier thread busy until the other client's
+                    // request has arrived.
                     while (!released) {
                         Thread.onSpinWait();
                     }

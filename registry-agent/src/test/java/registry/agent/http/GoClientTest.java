@@ -30,7 +30,10 @@ class GoClientTest {
         }
     }
 
-    /** An unsupported field must be rejected by name instead of being silently ignored. */
+    /**
+     * An unsupported field must cause an error that names the field, instead of being silently
+     * ignored.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -85,7 +88,10 @@ class GoClientTest {
         }
     }
 
-    /** Applications without a configured check send an empty one. */
+    /**
+     * Some applications send an empty check definition when no check is configured. The agent must
+     * ignore it.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -81,7 +81,10 @@ class Http2Test {
         await().atMost(60, SECONDS).until(() -> api.servers.blocked.size() == count);
     }
 
-    /** Exceeds Jetty's default limits for both concurrent streams and cancellations. */
+    /**
+     * The number of concurrent streams and the rate of cancellations in this test both exceed
+     * Jetty's default limits.
+     */
     @Test
     void keepsConnectionWhenManyQueriesAreCanceled() throws Exception {
         start("");

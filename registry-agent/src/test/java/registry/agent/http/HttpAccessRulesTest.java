@@ -81,7 +81,10 @@ class HttpAccessRulesTest {
         assertThat(isAccepted(host, null, "curl/8.5.0")).isTrue();
     }
 
-    /** The User-Agent header is not enough, because Firefox lets a page override it. */
+    /**
+     * Browser detection cannot rely on the User-Agent header alone, because Firefox lets a page
+     * override it.
+     */
     @Test
     void detectsBrowsersByMandatoryHeaders() {
         var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
@@ -90,7 +93,10 @@ class HttpAccessRulesTest {
         assertThat(rules.hostError(REMOTE, page::get)).as("fetch() in Node.js").isNull();
     }
 
-    /** Sidecars and Docker Desktop proxy requests from a loopback address. */
+    /**
+     * Sidecars and Docker Desktop forward requests from a loopback address and keep the private
+     * host name that the client used.
+     */
     @ParameterizedTest
     @ValueSource(
             strings = {

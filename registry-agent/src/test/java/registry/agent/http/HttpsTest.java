@@ -130,8 +130,8 @@ class HttpsTest {
     }
 
     /**
-     * The client must explain each failure, whether it sees a TLS alert or only a closed
-     * connection.
+     * The client's error message must explain each handshake failure, whether the client receives a
+     * TLS alert or only sees the connection close.
      */
     @ParameterizedTest
     @CsvSource(

@@ -54,7 +54,8 @@ class ImmediateRoutesTest {
             Map<Route, ApiRequest> requests = new HashMap<>();
             for (Route route : api.http.routes().all()) {
                 if (route.is(RouteFlag.READ)) {
-                    // A local permission check could block on an RPC to resolve the token.
+                    // These routes must leave the ACL check to the servers. A check on the agent
+                    // could block on an RPC to resolve the token.
                     assertThat(route.permission()).isSameAs(RequiredPermission.SERVERS);
                     ApiRequest request = requestFor(route);
                     if (isInMemory(route, request)) {

@@ -26,7 +26,8 @@ class LimitsTest {
     }
 
     /**
-     * Regression test: without the header, clients reused a connection that the server had closed.
+     * The response must include {@code Connection: close}. Otherwise clients would reuse a
+     * connection that the server has closed.
      */
     @Test
     void sendsConnectionCloseForMalformedRequest() throws IOException {
@@ -67,7 +68,10 @@ class LimitsTest {
         assertThat(api.servers.writes).isEmpty();
     }
 
-    /** Regression test: the server closed the connection before the client had sent the body. */
+    /**
+     * The server must read the body of a rejected request. Closing the connection early would fail
+     * a client that is still sending the body.
+     */
     @Test
     void drainsBodyOfRejectedRequest() throws IOException {
         try (Wire wire = api.wire()) {
@@ -164,7 +168,8 @@ class LimitsTest {
                 Wire wire = many.wire();
                 wires.add(wire);
                 wire.send(large);
-                // A request within the quota gets no response, because its headers are incomplete.
+                // The headers are incomplete, so the server responds only if it rejects the
+                // request for exceeding the quota.
                 wire.socket.setSoTimeout(200);
                 try {
                     status = wire.response().status();

@@ -50,15 +50,16 @@ import registry.server.config.AclConfig;
 
 /**
  * Tests the ACL requirements of every route against a real server with a default-deny policy. Each
- * route is called without a token, with all permissions except a required one, and with exactly the
- * required ones.
+ * route is called in three ways: without a token, with a token that has every permission except a
+ * required one, and with a token that has exactly the required permissions.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RoutePermissionsTest {
     /**
-     * The test cases, one per line: method, route path, request target, text that only an
-     * authorized response contains (a dash if an unauthorized request is denied), required
-     * permissions, and body.
+     * The test cases, one per line. The columns are the method, the route path, the request target,
+     * a marker, the required permissions and the body. The marker is text that appears only in an
+     * authorized response. It is a dash if the route denies unauthorized requests instead of
+     * filtering its response.
      */
     private static final String CASES =
             """
@@ -379,7 +380,7 @@ class RoutePermissionsTest {
         String resource = need.split("[:_]")[0];
         String named =
                 Stream.of("agent", "event", "key", "node", "query", "service", "session")
-                        // Omit service write, because either it or node write allows
+                        // Omit service:write, because it is an alternative to node:write for
                         // deregistration.
                         .filter(each -> !need.endsWith("write") || !each.equals("service"))
                         .map(each -> each + "_prefix \"\" { policy = \"write\" }\n")
@@ -536,7 +537,8 @@ class RoutePermissionsTest {
                                 + rule("service:hidden:read")
                                 + rule("node:far:read"));
         sendAsRoot("PUT", "/v1/agent/check/pass/own", "");
-        // The service has the management token, which its alias checks must not inherit.
+        // Register the service with the management token. Alias checks on this service must not
+        // inherit that token.
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
         sendAsRoot(
                 "PUT",
@@ -563,7 +565,7 @@ class RoutePermissionsTest {
                 """
                 {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
                 """);
-        // The local target is registered after its aliases.
+        // Register the local alias target only after the alias checks that refer to it.
         sendAsRoot(
                 "PUT",
                 "/v1/agent/service/register",
@@ -655,7 +657,10 @@ class RoutePermissionsTest {
         }
     }
 
-    /** One client with an old token must not lock out others behind the same address. */
+    /**
+     * A client that keeps sending unknown tokens must not lock out other clients that share its
+     * address.
+     */
     @Test
     void unknownTokensDoNotLockOutValidOnes() throws IOException {
         for (int i = 0; i < 200; i++) {
@@ -685,8 +690,8 @@ class RoutePermissionsTest {
     }
 
     /**
-     * Regression test: any token could enumerate key and service names letter by letter through
-     * this header.
+     * The header must not depend on whether a hidden name exists. Otherwise any token could
+     * enumerate key and service names letter by letter.
      */
     @Test
     void filteredHeaderDoesNotRevealHiddenNames() throws IOException {

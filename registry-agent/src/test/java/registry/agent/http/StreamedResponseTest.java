@@ -93,7 +93,10 @@ class StreamedResponseTest {
                 .contains("],\"Errors\":null}");
     }
 
-    /** The missing final chunk lets the client detect a truncated response. */
+    /**
+     * A failed stream must end without the final chunk, so that the client can detect the
+     * truncation.
+     */
     @Test
     void abortsConnectionWhenStreamFails() throws IOException {
         api.servers.content =

@@ -14,7 +14,10 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.acl.ResolvedToken;
 
-/** With the default policy {@code warn}, the servers accept every secret that a client invents. */
+/**
+ * Tests that the token cache stays bounded. With the default policy {@code warn}, the servers
+ * accept unknown secrets, so a client can fill the cache with arbitrary ones.
+ */
 class TokenCacheTest {
     /** The secrets for which the agent holds a blocking query. */
     private final Set<String> watched = ConcurrentHashMap.newKeySet();

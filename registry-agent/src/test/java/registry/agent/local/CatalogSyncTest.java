@@ -209,8 +209,8 @@ class CatalogSyncTest {
     @Test
     void internalErrorForSomeServicesDoesNotBlockOthers() throws Exception {
         servers.failInternally("bad");
-        // Use more failing services than the agent pushes concurrently, so that the test does not
-        // depend on their order.
+        // Use more failing services than the agent pushes concurrently, so that the result does
+        // not depend on the push order.
         Stream<String> ids =
                 IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
         open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
@@ -230,7 +230,8 @@ class CatalogSyncTest {
                         throw ApiException.noLeader();
                     }
                     secondStarted.complete(true);
-                    // The thread of the first push exits after it has recorded its failure.
+                    // Wait for the first push's thread to exit, which means that its failure has
+                    // been recorded.
                     await().atMost(20, SECONDS).until(() -> !firstThread.join().isAlive());
                     throw new ApiException(ApiException.Kind.INTERNAL, "command failed");
                 };

@@ -174,7 +174,9 @@ public final class FakeServers implements ServerClient {
         up = true;
     }
 
-    /** Simulates a missing leader until the first time that a caller observes it. */
+    /**
+     * Simulates a cluster without a leader. The outage ends as soon as one caller has observed it.
+     */
     synchronized void downUntilObserved() {
         up = false;
         upAfterObserved = true;

@@ -210,7 +210,10 @@ class LocalStateTest {
         assertThat(servers.checks("n1")).containsOnlyKeys("b", "c", "_service_maintenance:web");
     }
 
-    /** Covers tools such as Registrator, which re-register all services every minute. */
+    /**
+     * Tools such as Registrator re-register all services every minute. That must not reset the
+     * state of their checks.
+     */
     @Test
     void reregistrationKeepsStateOfUnchangedChecks() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
@@ -263,8 +266,8 @@ class LocalStateTest {
         String[] all = {"alive", "alive@b", "alive@node", "ping", "ping@b"};
         assertThat(state.checks()).containsOnlyKeys(all);
 
-        // The ID is ambiguous, so both checks are updated. Otherwise one would expire despite its
-        // updates.
+        // Two checks were defined with this ID, so the update applies to both. Otherwise one of
+        // them would expire even though its application sends updates.
         state.updateTtl("ping", "passing", "");
         assertThat(state.checks().get("ping").status()).isEqualTo("passing");
         assertThat(state.checks().get("ping@b").status()).isEqualTo("passing");

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 
 class AgentLogTest {
-    /** Regression test: a service name with a newline could forge a log line. */
+    /**
+     * Untrusted text, such as a service name with a newline, must not be able to forge a log line.
+     */
     @Test
     void escapesControlCharacters() {
         assertThat(

@@ -46,7 +46,10 @@ class LogTapTest {
         assertThat(lines.getLast()).contains("[WARN]", "also heard");
     }
 
-    /** Streaming a line makes Jetty log at debug level, which would produce another line. */
+    /**
+     * Streaming a line makes Jetty log at debug level. If a tap received that output, each line
+     * would produce another in an endless loop.
+     */
     @Test
     void doesNotReceiveJettyDebugLines() throws Exception {
         AgentLog.setLevel("trace");

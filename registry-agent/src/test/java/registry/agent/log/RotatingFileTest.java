@@ -126,7 +126,10 @@ class RotatingFileTest {
         assertThat(directory.resolve("a.log")).hasContent("next");
     }
 
-    /** The directory may be owned by root while the agent runs as another user. */
+    /**
+     * Logging must continue if the file cannot be created again, for example because root owns the
+     * directory and the agent runs as another user.
+     */
     @Test
     void keepsWritingToRenamedFileWhenReopenFails() throws IOException {
         Path inner = Files.createDirectory(directory.resolve("inner"));

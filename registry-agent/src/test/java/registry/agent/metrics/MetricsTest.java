@@ -45,7 +45,10 @@ class MetricsTest {
         return new Telemetry(Duration.ZERO, "host-1", "consul", true, MetricsTargets.NONE);
     }
 
-    /** Covers statsd, statsite and DogStatsD, which supports tags and adds the host name itself. */
+    /**
+     * Covers statsd, statsite and DogStatsD. Unlike the other two, DogStatsD supports tags and adds
+     * the host name itself.
+     */
     @Test
     void sendsCompletedIntervalToStatsdSinks() throws Exception {
         try (var statsd = new DatagramSocket(0, InetAddress.getLoopbackAddress());

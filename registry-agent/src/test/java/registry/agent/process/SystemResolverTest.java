@@ -23,7 +23,10 @@ class SystemResolverTest {
                 .isInstanceOf(SystemResolver.class);
     }
 
-    /** Regression test: startup took ten seconds longer when no DNS server responded. */
+    /**
+     * The lookup of the local host name must time out quickly. Otherwise an unresponsive DNS server
+     * delays startup by ten seconds.
+     */
     @Test
     void timesOutLookupOfLocalHostName() throws UnknownHostException {
         var silent = new CompletableFuture<Stream<InetAddress>>();

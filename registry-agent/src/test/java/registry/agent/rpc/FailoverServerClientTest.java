@@ -50,7 +50,10 @@ class FailoverServerClientTest {
         assertThat(text(read(PASSING))).isEqualTo("[own]");
     }
 
-    /** Clients assume that an unchanged index means an unchanged response. */
+    /**
+     * A failover must change the index, because clients assume that an unchanged index means an
+     * unchanged response.
+     */
     @Test
     void changesIndexOnFailover() throws InterruptedException {
         near.instances = "[near]";

@@ -238,7 +238,8 @@ class RpcClientTest {
         s1.leader = s2.address;
         s2.leader = s2.address;
         RpcClient client = client();
-        // The follower may be the first server to respond.
+        // Wait for the leader's status too, because the follower may be the first server to
+        // respond.
         await().until(() ->
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
         Future<ApiResponse> response = HeldReads.startRead(client, query(0));
@@ -301,7 +302,7 @@ class RpcClientTest {
         assertThat(respondingServer(blocked)).isEqualTo("s1");
     }
 
-    /** The response exceeds the maximum frame size of 32 MB. */
+    /** A response that exceeds the maximum frame size of 32 MB must be split into chunks. */
     @Test
     void streamsLargeResponsesInChunks() throws Exception {
         var s1 = new FakeServer("s1");

@@ -224,7 +224,10 @@ class WanDirectoryTest {
         await().until(() -> remote.held.interruptedCount() == 1);
     }
 
-    /** An older server would treat the request as one for its own datacenter. */
+    /**
+     * A server without WAN support must not be used, because it would handle a forwarded request as
+     * if it were meant for its own datacenter.
+     */
     @Test
     void ignoresServersWithoutWanSupport() throws Exception {
         var remote = new Site("dc2", 0, Datacenters.NONE, true);
@@ -257,7 +260,10 @@ class WanDirectoryTest {
         await().ignoreExceptions().until(() -> read(servers).equals("dc2"));
     }
 
-    /** The undiscovered datacenter may have instances that the others lack. */
+    /**
+     * Incomplete discovery must be reported, because an undiscovered datacenter may have instances
+     * that the known datacenters lack.
+     */
     @Test
     void reportsUndiscoveredDatacenterAsMissing() throws Exception {
         var offline = new Site("dc2", 0, Datacenters.NONE, false);
@@ -274,8 +280,8 @@ class WanDirectoryTest {
     }
 
     /**
-     * An address can be reassigned to another host, or a misconfigured datacenter name can be
-     * corrected.
+     * The datacenter at an address can change, for example when the address is reassigned to
+     * another host or a misconfigured datacenter name is corrected.
      */
     @Test
     void rediscoversServerThatChangesDatacenter() throws Exception {

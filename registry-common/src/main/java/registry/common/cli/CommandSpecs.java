@@ -13,7 +13,7 @@ import registry.common.os.TextFiles;
 
 /**
  * The commands of a program and their help texts. They are read from the resource {@code
- * commands.txt} next to the program's main class, which has one paragraph per command:
+ * commands.txt} next to the program's main class. That file has one paragraph per command:
  *
  * <pre>
  * [NAME] ARGUMENTS
@@ -24,8 +24,9 @@ import registry.common.os.TextFiles;
  * </pre>
  *
  * <p>{@code +SET} includes the flags of the paragraph {@code [+SET]}. A line that starts with
- * {@code $} is an example, written without the program name. A command whose arguments start with
- * {@code <subcommand>} is a group that contains the commands whose names start with its name.
+ * {@code $} is an example, written without the program name. If the arguments of a command start
+ * with {@code <subcommand>}, the command is a group. Its subcommands have the group's name as a
+ * prefix: for example, {@code kv get} belongs to {@code kv}.
  */
 public final class CommandSpecs {
     private static final String EXAMPLE_PREFIX = "$ ";
@@ -68,7 +69,10 @@ public final class CommandSpecs {
         }
     }
 
-    /** Defines a {@code +SET} whose flags the program generates. */
+    /**
+     * Defines a flag set ({@code +SET}) that is generated at run time instead of being read from
+     * {@code commands.txt}.
+     */
     public CommandSpecs with(String flagSet, Supplier<String> flags) {
         flagSets.put(flagSet, flags);
         return this;
@@ -84,7 +88,7 @@ public final class CommandSpecs {
     }
 
     /**
-     * Returns the words that can follow a group.
+     * Returns the direct subcommands of a group, without the group's name.
      *
      * @param group the full name of a group, or "" for the top-level commands
      */
@@ -212,8 +216,8 @@ public final class CommandSpecs {
     }
 
     /**
-     * Returns the text that follows an argument error: the synopsis, an example and a hint to run
-     * {@code -h}.
+     * Returns the usage text to print after an argument error: the synopsis, an example and a hint
+     * to use {@code -h}.
      */
     public String shortUsage(String program, String name) {
         return "%s\nExample: %s %s\n%s"

@@ -270,7 +270,7 @@ public final class Flags {
         return flag != null && !flag.isBoolean();
     }
 
-    /** Returns the description of each flag by its synopsis, such as {@code -name=<value>}. */
+    /** Returns the flag descriptions, keyed by flag synopsis, such as {@code -name=<value>}. */
     Map<String, String> descriptions() {
         Map<String, String> descriptions = new LinkedHashMap<>();
         known.forEach((name, flag) ->

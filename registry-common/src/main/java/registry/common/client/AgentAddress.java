@@ -43,8 +43,8 @@ record AgentAddress(URI uri, ClientTls tls) {
             return new UnixSocket(Path.of(uri.getPath()));
         }
         if (isSecure()) {
-            // Load the TLS files before connecting, so that the agent does not wait for the
-            // handshake.
+            // Load the TLS files before connecting. Otherwise the agent would hold an idle
+            // connection while they are loaded.
             tls.load();
         }
         // URI reports neither host nor port if the host name contains an underscore.

@@ -14,10 +14,10 @@ public final class BrowserDetector {
     /**
      * Returns whether the headers come from a browser.
      *
-     * <p>A web page can change {@code User-Agent}, so that header is not sufficient. Browsers
+     * <p>{@code User-Agent} alone is not reliable, because a web page can change it. Browsers
      * always send {@code Accept-Language}, but so do some other clients, such as Node's {@code
-     * fetch}. Those clients also send {@code Sec-Fetch-Mode}, which browsers omit for insecure
-     * origins and which a page cannot set.
+     * fetch}. Those clients are recognized by {@code Sec-Fetch-Mode}. Browsers omit that header for
+     * insecure origins, and a web page cannot set it.
      *
      * @param headers returns the value of a header, or null if the header is missing
      */

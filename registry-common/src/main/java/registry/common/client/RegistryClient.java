@@ -26,20 +26,21 @@ import org.jspecify.annotations.Nullable;
 import registry.common.tls.ClientTls;
 
 /**
- * An HTTP/1.1 client for one agent. It returns responses with any status and does not follow
- * redirects. This class is thread-safe. Calls block, and only a virtual thread can be interrupted
- * while it waits.
+ * An HTTP/1.1 client for one agent. It returns error responses instead of throwing, and does not
+ * follow redirects. This class is thread-safe. Calls block. A call that waits on a TCP connection
+ * can be interrupted only if it runs on a virtual thread.
  *
- * <p>The class manages its own connections because the JDK's HTTP clients scan all jars for service
- * providers on first use, which takes longer than the rest of a CLI command.
+ * <p>The class manages its own connections because the JDK's HTTP clients start slowly. On first
+ * use they scan all jars for service providers, and that scan takes longer than the rest of a CLI
+ * command.
  */
 public final class RegistryClient implements AutoCloseable {
-    /** How long an idle connection may be reused. */
+    /** How long a connection may be idle and still be reused. */
     private static final long IDLE_TIMEOUT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long an idle connection may be reused for a write. The limit is short because a write is
-     * not retried if the agent has closed the connection in the meantime.
+     * How long a connection may be idle and still be reused for a write. The limit is short because
+     * the agent may close an idle connection, and a failed write is not retried.
      */
     private static final long WRITE_IDLE_TIMEOUT_NANOS = Duration.ofMillis(100).toNanos();
 
@@ -147,12 +148,13 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Sends a request and returns the response. A request without a body is retried once if a
-     * reused connection fails, unless it is a PUT or POST.
+     * Sends a request and returns the response. If a reused connection fails with an error other
+     * than a timeout, the request is retried once on a new connection. PUT requests, POST requests
+     * and requests with a body are never retried.
      *
      * @param pathAndQuery the percent-encoded target, starting with {@code /v1/}
-     * @param timeout the limit for the response. For a blocking query it must exceed the wait time
-     *     plus one sixteenth for jitter.
+     * @param timeout how long to wait for the response. For a blocking query, it must exceed the
+     *     wait time plus the jitter, which is up to 1/16 of the wait time.
      * @throws IOException if the agent is unreachable or the timeout expires
      */
     public Response send(String method, String pathAndQuery, byte[] body, Duration timeout)
@@ -258,7 +260,8 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private @Nullable Socket takeIdleConnection(long maxIdleNanos) throws IOException {
-        // Close at most one expired connection per call, to clean up after a burst of requests.
+        // Close the oldest connection if it has expired. This gradually shrinks the pool after a
+        // burst of requests.
         IdleConnection first = idle.peekFirst();
         if (first != null
                 && System.nanoTime() - first.since >= IDLE_TIMEOUT_NANOS

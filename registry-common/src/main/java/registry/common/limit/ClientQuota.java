@@ -11,7 +11,8 @@ import registry.api.ApiException;
 
 /**
  * Limits the concurrent use of a resource, both in total and for each client (see {@link
- * ClientKey}). The constants are the quotas of this process. This class is thread-safe.
+ * ClientKey}). A client at its limit has to wait, which provides backpressure. The constants are
+ * the quotas of this process. This class is thread-safe.
  */
 public final class ClientQuota {
     private static final long EIGHTH_OF_HEAP = Runtime.getRuntime().maxMemory() / 8;
@@ -25,71 +26,69 @@ public final class ClientQuota {
     private static final int BLOCKING_REQUEST_BYTES = 12 << 10;
 
     /**
-     * The estimated number of copies of a write that exist until it is applied: bytes, strings,
-     * JSON and the log entry.
+     * The estimated number of copies of a write that are in memory until the write is applied. They
+     * include the raw bytes, decoded strings, JSON and the Raft log entry.
      */
     private static final int COPIES_PER_WRITE = 6;
 
-    /** The number of blocking HTTP requests. */
+    /** Limits the number of blocking HTTP requests. */
     public static final ClientQuota HTTP_READS =
             new ClientQuota(2 * EIGHTH_OF_HEAP / BLOCKING_REQUEST_BYTES, Integer.MAX_VALUE);
 
-    /** The bytes of unusually large request headers. */
+    /** Limits the total size of unusually large request headers, in bytes. */
     public static final ClientQuota HTTP_HEADERS = quarterPerClient(EIGHTH_OF_HEAP / 2);
 
-    /** The bytes of large request bodies whose requests have not completed. */
+    /** Limits the total size of the large bodies of HTTP requests in progress, in bytes. */
     public static final ClientQuota HTTP_BODIES =
             quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
 
-    /** The number of large HTTP responses that are being written. */
+    /** Limits the number of large HTTP responses that are being written. */
     public static final ClientQuota HTTP_RESPONSES = quarterPerClient(16);
 
-    /**
-     * The number of expensive reads in progress for each client, which is limited to half the
-     * number of CPUs.
-     */
+    /** Limits each client's concurrent expensive reads to half the number of CPUs. */
     public static final ClientQuota LONG_READS_PER_CLIENT =
             new ClientQuota(Integer.MAX_VALUE, HALF_OF_CPUS);
 
     /**
-     * The number of expensive reads in progress. Here a client is an agent, including all
-     * applications that use it.
+     * Limits the number of concurrent expensive reads. An agent and all applications that use it
+     * count as one client.
      */
     public static final ClientQuota LONG_READS =
             new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
     /**
-     * The number of blocking queries on port 8300. Here a client is an agent, including all
-     * applications that use it.
+     * Limits the number of blocking queries on the server RPC port. An agent and all applications
+     * that use it count as one client.
      */
     public static final ClientQuota RPC_READS =
             new ClientQuota(EIGHTH_OF_HEAP / BLOCKING_QUERY_BYTES, 12_000);
 
     /**
-     * Bytes of large requests that await a server's response. Without this limit, one HTTP client
-     * could use up its agent's share of {@link #RPC_REQUESTS} and so block the agent's connection.
+     * Limits the total size of large requests that the agent has forwarded and that await a
+     * server's response, in bytes. Without this limit, one HTTP client could use up its agent's
+     * share of {@link #RPC_REQUESTS} and block the agent's connection to the server.
      */
     public static final ClientQuota FORWARDED_REQUESTS =
             quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
 
-    /** The bytes of large requests on port 8300 that have no response yet. */
+    /** Limits the total size of large requests in progress on the server RPC port, in bytes. */
     public static final ClientQuota RPC_REQUESTS =
             new ClientQuota(EIGHTH_OF_HEAP / COPIES_PER_WRITE, Integer.MAX_VALUE);
 
     /**
-     * The bytes of large Raft requests. They have their own quota so that other requests cannot
-     * delay them.
+     * Limits the total size of large Raft requests, in bytes. They have their own quota so that
+     * other requests cannot delay them.
      */
     public static final ClientQuota RAFT_REQUESTS =
             new ClientQuota(EIGHTH_OF_HEAP, Integer.MAX_VALUE);
 
     /**
-     * The number of large responses on port 8300 that are being written. Each agent's share equals
-     * the total limit of {@link #HTTP_RESPONSES}.
+     * Limits the number of large responses that are being written on the server RPC port. Each
+     * agent's share equals the total limit of {@link #HTTP_RESPONSES}.
      */
     public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 
-    /** The bytes of large gossip messages that have not been decoded yet. */
+    /** Limits the total size of large gossip messages that have not been decoded yet, in bytes. */
     public static final ClientQuota GOSSIP_MESSAGES =
             new ClientQuota(EIGHTH_OF_HEAP / COPIES_PER_WRITE, Integer.MAX_VALUE);
 

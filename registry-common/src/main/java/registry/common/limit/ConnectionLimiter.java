@@ -12,8 +12,8 @@ import java.util.function.Consumer;
 
 /**
  * Limits the number of connections, or of similar resources, in total and for each client (see
- * {@link ClientKey}). When the total limit is reached, the least recently used connection of the
- * client with the most connections is evicted. This class is thread-safe.
+ * {@link ClientKey}). When the total limit is reached, the limiter picks the client with the most
+ * connections and evicts that client's least recently used connection. This class is thread-safe.
  */
 public final class ConnectionLimiter<T> {
     private final int maxTotal;

@@ -17,20 +17,22 @@ import org.jspecify.annotations.Nullable;
  * Prevents one client from monopolizing the virtual thread scheduler.
  *
  * <p>The JDK does not preempt virtual threads, and a carrier thread keeps polling the same queue
- * until that queue is empty. A client that submits work faster than it completes therefore starves
- * all other virtual threads. This class holds such a client's tasks back:
+ * until that queue is empty. A client that submits tasks faster than they complete therefore
+ * starves all other virtual threads. This class delays the tasks of such a client:
  *
  * <ol>
- *   <li>Tasks start immediately until the client has {@link #BATCH_SIZE} runnable threads, or until
- *       a periodic check finds that it has enough runnable threads to occupy every carrier.
- *   <li>The client is then paused, and its new tasks are queued.
- *   <li>As soon as the client leaves a carrier free, its next batch of tasks starts. The batch
- *       shrinks while batches take long to complete, because other threads may have to wait for a
- *       whole batch.
+ *   <li>Initially, tasks start immediately.
+ *   <li>The client is paused when it has {@link #BATCH_SIZE} runnable threads. It is also paused
+ *       when a periodic check finds that its runnable threads could occupy every carrier. New tasks
+ *       of a paused client are queued.
+ *   <li>When the client has fewer runnable threads than there are carriers, its next batch of tasks
+ *       starts. After a slow batch, the batch size is reduced, because other threads may have to
+ *       wait for a whole batch.
  * </ol>
  *
- * <p>Threads that wait, for example for Raft or in a blocking query, are not runnable and do not
- * count. Tasks are delayed but never rejected, so callers must bound their number. Thread-safe.
+ * <p>Waiting threads, such as those in a Raft write or a blocking query, are not runnable and do
+ * not count. Tasks are delayed but never rejected, so callers must limit the number of tasks that
+ * they submit. This class is thread-safe.
  */
 public final class FairScheduler {
     /** The scheduler for the requests of this process. */
@@ -64,8 +66,8 @@ public final class FairScheduler {
      *
      * @param carriers the parallelism of the virtual thread scheduler
      * @param maxPauseNanos the time after which the next batch starts even if the previous one is
-     *     still running. A thread that is stuck in file I/O looks runnable and must not block its
-     *     client permanently.
+     *     still running. This limit is needed because a thread that is stuck in file I/O appears
+     *     runnable and would otherwise keep its client paused forever.
      */
     FairScheduler(int carriers, long maxPauseNanos) {
         this.carriers = carriers;
@@ -75,8 +77,9 @@ public final class FairScheduler {
     /**
      * Runs a task when it is the client's turn. Does not block.
      *
-     * @param client see {@link ClientKey#key}
-     * @param threads starts a virtual thread. If it has been shut down, the task is dropped.
+     * @param client identifies the client; see {@link ClientKey#key}
+     * @param threads an executor that runs each task on a new virtual thread. If the executor has
+     *     been shut down, the task is dropped.
      */
     public void execute(Object client, Executor threads, Runnable task) {
         submit(client, new NewThread(threads, task));

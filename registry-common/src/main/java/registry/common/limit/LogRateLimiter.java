@@ -6,8 +6,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Allows each log message once per interval, so that a persistent failure does not flood the log.
- * This class is thread-safe.
+ * A rate limiter that allows each log message once per interval, so that a persistent failure does
+ * not flood the log. This class is thread-safe.
  */
 public final class LogRateLimiter {
     private static final int MAX_KEYS = 1_000;

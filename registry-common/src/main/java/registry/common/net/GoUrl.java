@@ -32,15 +32,18 @@ public record GoUrl(
             Pattern.compile(
                     "(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
 
-    /** Host names have at most 253 characters. The limit also bounds the cost of IDN encoding. */
+    /**
+     * The maximum length of the host and port. Valid host names have at most 253 characters. The
+     * limit also bounds the cost of IDN encoding.
+     */
     private static final int MAX_HOST_LENGTH = 300;
 
     private static final Pattern HOST =
             Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
 
     /**
-     * Matches the password in a URL, even if it contains an unescaped slash. It does not match
-     * {@code host:port/path@x}.
+     * Matches the password in a URL, even if the password contains an unescaped slash. The port in
+     * {@code host:port/path@x} is not mistaken for a password.
      */
     private static final Pattern PASSWORD =
             Pattern.compile("(?s)^((?:[^/:]*://)?+[^/?#:]*:)(?:[^/?#]*|(?![0-9]+[/?#]).*)@");

@@ -25,7 +25,7 @@ public final class IpAddresses {
 
     /** Returns whether the string is an IPv6 address without brackets. A zone is allowed. */
     public static boolean isV6(String text) {
-        // Rule out the common host:port form first, because a failed parse throws an exception.
+        // Reject the common host:port form before parsing, to avoid the cost of an exception.
         return text.indexOf(':') != text.lastIndexOf(':')
                 && !text.startsWith("[")
                 && (parses(text, Inet6Address.class) || parses(text, Inet4Address.class));

@@ -14,8 +14,8 @@ public final class FileDescriptorLimit {
     private static final Pattern LIMIT = Pattern.compile("(?m)^Max open files\\s+(\\d+)");
 
     /**
-     * The descriptors reserved for the process. The jars and the database of a small server use
-     * about 80.
+     * The number of descriptors reserved for the process's own files. On a small server, the jars
+     * and the database use about 80.
      */
     private static final int RESERVED = 128;
 

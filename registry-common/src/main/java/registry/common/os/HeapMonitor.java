@@ -83,8 +83,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns the live data after the last collection as a percentage of {@link #max()}, or 0 if
-     * the heap usage is below a quarter of that maximum.
+     * Returns the size of the live data after the last collection, as a percentage of {@link
+     * #max()}. Returns 0 without measuring if the heap usage is below a quarter of that maximum.
      */
     public int percent() {
         if (used.getAsLong() < max / 4) {
@@ -95,8 +95,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns whether the live data exceeds {@code limit}. May run a full collection if the last
-     * measurement is outdated.
+     * Returns whether the live data exceeds {@code limit}. If the last measurement is outdated,
+     * this method may run a full garbage collection.
      */
     public boolean checkExceeds(long limit) {
         return used.getAsLong() > limit && measure(limit);
@@ -120,8 +120,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns the {@code REGISTRY_HEAP} setting for the next multiple of 64 MB above the given
-     * size.
+     * Returns a {@code REGISTRY_HEAP} setting, such as {@code REGISTRY_HEAP=128m}. Its value is the
+     * smallest multiple of 64 MB that is greater than the given size.
      */
     public static String setting(long bytes) {
         return "REGISTRY_HEAP=" + ((bytes >> 26) + 1) * 64 + "m";

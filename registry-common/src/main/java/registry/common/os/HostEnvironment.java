@@ -10,7 +10,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Hides the changes that the launcher and the JVM make to the process name, environment and limits.
+ * Undoes side effects of the launcher script and the JVM. This class restores the process name, and
+ * gives child processes the original environment and open file limit.
  */
 public final class HostEnvironment {
     private static final String SAVED_VARIABLE_PREFIX = "REGISTRY_HOST_";

@@ -11,7 +11,9 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/** Creates files and directories that only their owner can access, for tokens and keys. */
+/**
+ * Creates files and directories that only their owner can access. Use it to store tokens and keys.
+ */
 public final class PrivateFiles {
     public static final FileAttribute<?> OWNER_ONLY =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
@@ -32,8 +34,8 @@ public final class PrivateFiles {
     }
 
     /**
-     * Durably creates a directory, or restricts the permissions of an existing one. A writable
-     * directory that belongs to another user is left unchanged.
+     * Durably creates a directory if necessary, and restricts access to its owner. If the directory
+     * belongs to another user but is writable, its permissions are left unchanged.
      */
     public static void createDirectory(Path dir) throws IOException {
         DurableFiles.createDurably(dir);

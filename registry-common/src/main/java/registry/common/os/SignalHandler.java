@@ -12,21 +12,22 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Installs signal handlers through {@code sun.misc.Signal}. The class is accessed by reflection,
- * because javac reports a warning for it that cannot be suppressed, and the build treats warnings
- * as errors.
+ * Installs signal handlers through {@code sun.misc.Signal}. That class is accessed by reflection
+ * because a direct reference causes a javac warning that cannot be suppressed. The build treats
+ * warnings as errors.
  */
 public final class SignalHandler {
     /**
-     * The signals that the JVM leaves ignored if they were ignored at startup, as under {@code
-     * nohup} or in a script's background job. For these signals, the JVM records a new handler but
-     * does not register it with the kernel.
+     * The signals that the JVM does not handle if the process started with them ignored. This
+     * happens under {@code nohup} and in a script's background job. The JVM then records a new
+     * handler but does not register it with the kernel.
      */
     private static final Set<String> LEFT_IGNORED = Set.of("HUP", "INT", "TERM");
 
     /**
-     * A signal that is ignored by default. A handler is installed for it temporarily, so that its
-     * disposition can be copied to a signal in {@link #LEFT_IGNORED}.
+     * A spare signal that is ignored by default. To handle a signal in {@link #LEFT_IGNORED}, this
+     * class temporarily installs the handler for the spare signal and copies the resulting kernel
+     * disposition.
      */
     private static final String SPARE = "URG";
 

@@ -89,8 +89,9 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Reports readiness on the first call, and sends watchdog keep-alives on later calls. Call this
-     * at least three times per {@link #watchdog} timeout.
+     * Reports readiness on the first call. Later calls send a watchdog keep-alive if more than a
+     * third of the {@link #watchdog} timeout has passed since the last one. Call this method at
+     * least three times per watchdog timeout.
      */
     public synchronized void alive() {
         long now = System.nanoTime();
@@ -130,7 +131,9 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Sends a message. Returns false if it should be retried, for example while systemd restarts.
+     * Sends a message. Returns false after a temporary failure, for example while systemd restarts,
+     * so that the caller can retry. Returns true without sending if notifications are disabled or
+     * have failed permanently.
      */
     private synchronized boolean send(String message) {
         if (address.length == 0 || broken) {

@@ -14,11 +14,11 @@ public final class CipherSuites {
     private CipherSuites() {}
 
     /**
-     * Returns the suites to enable: all TLS 1.3 suites, which are not configurable, and the named
-     * TLS 1.2 suites.
+     * Returns the suites to enable: the named TLS 1.2 suites and all TLS 1.3 suites. TLS 1.3 suites
+     * are not configurable.
      *
-     * @param names the suites, with or without the {@code _SHA256} suffix that Go omits. An empty
-     *     list selects the JDK's defaults without RSA key exchange.
+     * @param names the suite names. The {@code _SHA256} suffix may be omitted, as in Go. An empty
+     *     list selects the JDK's default suites, except those with RSA key exchange.
      * @throws IOException if the JDK does not support a suite
      */
     public static String[] enabled(SSLContext context, List<String> names) throws IOException {

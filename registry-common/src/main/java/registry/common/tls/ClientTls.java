@@ -52,7 +52,10 @@ public final class ClientTls {
     private volatile @Nullable Current current;
     private volatile boolean accepted;
 
-    /** The names of the flags or settings for each part, for use in error messages. */
+    /**
+     * The names of the flags or settings that configure the CA, the certificate, the key and the
+     * server name. Error messages refer to these names.
+     */
     public record Options(String ca, String certificate, String key, String serverName) {}
 
     /** The loaded files and their modification times. */
@@ -140,17 +143,17 @@ public final class ClientTls {
     }
 
     /**
-     * Records that an agent has responded, so that later connection failures are not blamed on the
-     * client certificate.
+     * Records that an agent has responded. After this call, a connection failure is attributed to
+     * the client certificate only if the agent sends a fatal TLS alert.
      */
     public void markAccepted() {
         accepted = true;
     }
 
     /**
-     * Adds the likely cause and a remedy to a failure that TLS may have caused. Depending on
-     * timing, a rejected client sees either an alert or a closed connection, during or after the
-     * handshake.
+     * Adds the likely cause and a remedy to a failure that may be related to TLS. A rejected client
+     * certificate is hard to recognize: depending on timing, the client sees an alert or a closed
+     * connection, either during or after the handshake.
      */
     public IOException explain(IOException failure, URI agent) {
         String diagnosis = diagnose(failure, agent);

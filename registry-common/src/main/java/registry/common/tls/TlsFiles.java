@@ -59,8 +59,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      * The content of the files.
      *
      * @param certificate the local certificate, without its chain
-     * @param authority the trusted CA that signed the local chain, or any trusted CA if there is no
-     *     local certificate. If several CAs qualify, the one that expires last is chosen.
+     * @param authority the trusted CA that signed the local certificate chain, or null if there is
+     *     none. Without a local certificate, every trusted CA qualifies. If several CAs qualify,
+     *     the one that expires last is chosen.
      */
     public record Loaded(
             SSLContext context,
@@ -107,8 +108,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * Returns these files with the system's CAs if no CA is configured. The search order is that of
-     * Go programs.
+     * Returns a copy that uses the system's CAs, unless a CA is already configured. The system's
+     * CAs are searched for in the same order as in Go.
      */
     TlsFiles orSystemCas() {
         return ca != null

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * client can choose the keys. Thread-safe.
  */
 public final class BoundedCache<K, V> {
-    /** The estimated size of the objects around a key and its value. */
+    /** The estimated memory overhead of an entry, excluding its key and value. */
     private static final int ENTRY_OVERHEAD_BYTES = 500;
 
     private record Entry<V>(V value, long bytes) {}

@@ -21,8 +21,8 @@ final class RegistryClientTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * Regression test: the JDK's client silently retried a PUT when the connection closed before
-     * the response. A check-and-set that had succeeded was repeated and reported as failed.
+     * A PUT must not be retried if the connection closes before the response. Otherwise a
+     * successful check-and-set could be repeated and reported as failed.
      */
     @Test
     void doesNotRetryWriteWhenConnectionClosesWithoutResponse() throws Exception {
@@ -62,7 +62,10 @@ final class RegistryClientTest {
         }
     }
 
-    /** A pooled connection is closed by the peer when the agent restarts, for example. */
+    /**
+     * A read must be retried if the agent has closed the pooled connection, for example because it
+     * restarted.
+     */
     @Test
     void retriesReadWhenPooledConnectionWasClosed() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
@@ -93,8 +96,8 @@ final class RegistryClientTest {
     }
 
     /**
-     * Regression test: the JDK's client discards the body of a 401 response if the request body was
-     * streamed.
+     * The body of a 401 response to a write must reach the caller. The JDK's client discards that
+     * body if the request body was streamed.
      */
     @Test
     void returnsBodyOfUnauthorizedWrite() throws Exception {

@@ -130,8 +130,8 @@ class HclParserTest {
     }
 
     /**
-     * ACL rules come from clients, so the input is untrusted. Converting this many digits used to
-     * take 20 seconds.
+     * The parser must reject an overlong number without converting it. Conversion takes quadratic
+     * time, and ACL rules are untrusted input.
      */
     @Test
     void rejectsOverlongNumber() {

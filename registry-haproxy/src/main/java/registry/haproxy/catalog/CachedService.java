@@ -25,8 +25,9 @@ import registry.haproxy.config.LogSanitizer;
  * The last known instances of one service, and the rules that decide which of them HAProxy serves.
  *
  * <p>Healthy instances are always served. An instance in maintenance is served as draining until
- * the service's {@code drain} time has passed. When a response has neither kind, the previous
- * instances are kept for up to the {@code on_empty} time:
+ * the service's {@code drain} time has passed. When a response contains no healthy or draining
+ * instance, the previous instances are kept for up to the {@code on_empty} time, according to these
+ * rules:
  *
  * <ol>
  *   <li>An instance that is still registered but failing is kept.
@@ -61,10 +62,16 @@ final class CachedService {
      */
     final String query;
 
-    /** The configuration that last used this entry; null until it is first used. */
+    /**
+     * The service configuration with which this entry was last looked up, or null before the first
+     * lookup.
+     */
     @Nullable ServiceConfig service;
 
-    /** The last address of each host name, which is used until a lookup succeeds. */
+    /**
+     * The last resolved address of each host name. After a restart, these addresses are used until
+     * a DNS lookup succeeds.
+     */
     Map<String, InetAddress> resolved = Map.of();
 
     private final boolean restored;
@@ -129,7 +136,10 @@ final class CachedService {
         return isFirst;
     }
 
-    /** Keeps only the matching instances, and returns whether any were removed. */
+    /**
+     * Keeps only the instances whose address satisfies {@code kept}, and returns whether any
+     * instance was removed.
+     */
     private boolean retain(Predicate<Endpoint> kept) {
         int before = lastGood.size();
         lastGood = lastGood.stream().filter(instance -> kept.test(instance.endpoint())).toList();

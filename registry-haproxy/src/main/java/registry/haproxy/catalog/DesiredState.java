@@ -92,8 +92,8 @@ public final class DesiredState {
 
     /**
      * Applies a health response, and returns the keys of the services whose instances have changed.
-     * The response is ignored if the calling thread is interrupted, because its watch was stopped
-     * and a replacement may already have applied a newer response.
+     * The response is ignored if the calling thread is interrupted. An interrupt means that the
+     * watch was stopped, and a new watch may already have applied a newer response.
      *
      * @param index the {@code X-Consul-Index} of the response, unsigned
      */
@@ -105,8 +105,8 @@ public final class DesiredState {
         }
         Optional<List<DesiredServer>> before = instances(service);
         boolean isFirst = entryForUpdate(service).applyResponse(response, index, clock.instant());
-        // A service without healthy instances must not send its clients to an old address that
-        // another service has taken over.
+        // A service without healthy instances keeps its last known addresses. Drop those that
+        // another service now uses, so that clients do not reach the wrong service.
         services.forEach((key, candidate) -> {
             for (CachedService other : services.values()) {
                 if (candidate.dropAddressesUsedBy(other)) {
@@ -152,7 +152,10 @@ public final class DesiredState {
                 .map(instances -> ServerWeights.assign(instances, service.split(), isUp));
     }
 
-    /** Returns the last addresses of the service's host names, even if its selectors changed. */
+    /**
+     * Returns the last resolved address of each of the service's host names. The addresses are
+     * returned even if the service's selectors have changed since they were stored.
+     */
     synchronized Map<String, InetAddress> resolved(String serviceKey) {
         CachedService cached = services.get(serviceKey);
         return cached == null ? Map.of() : cached.resolved;
@@ -219,8 +222,8 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the cache entry for the service and stores it, replacing any entry that has the same
-     * key but a different query.
+     * Returns the cache entry for the service, creating and storing one if there is none. If the
+     * stored entry was created for a different query, it is replaced with an empty entry.
      */
     @GuardedBy("this")
     private CachedService entryForUpdate(ServiceConfig service) {
@@ -230,9 +233,9 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the cache entry for the service, or a new empty entry if the cached one belongs to a
-     * different query. The cached entry is not replaced, because {@code service} may come from an
-     * outdated configuration.
+     * Returns the cache entry for the service. If there is none, or it was created for a different
+     * query, returns a new empty entry without storing it. The stored entry is kept because {@code
+     * service} may come from an outdated configuration.
      */
     @GuardedBy("this")
     private CachedService entryFor(ServiceConfig service) {

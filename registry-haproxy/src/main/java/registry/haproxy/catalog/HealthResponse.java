@@ -21,14 +21,16 @@ import registry.haproxy.config.ControllerConfig.Subset;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * A parsed response from {@code /v1/health/service/NAME}. Any client that can register a service
- * controls the entries, so they are treated as untrusted, and an invalid entry does not affect the
+ * A parsed response from {@code /v1/health/service/NAME}. The entries are untrusted, because any
+ * client that can register a service controls their content. An invalid entry does not affect the
  * others.
  *
  * @param instances the instances that are healthy or draining, sorted by name
  * @param failing the addresses of the unhealthy instances
- * @param critical the failing instances that have a critical check, not just a warning
- * @param unselected the known addresses of registered instances that the service does not select
+ * @param critical the addresses of the instances that have a critical check other than a
+ *     maintenance check
+ * @param unselected the addresses of instances that are known to be registered but do not match the
+ *     service's selectors
  * @param skipped the instances with an invalid or duplicate registration
  */
 public record HealthResponse(
@@ -118,7 +120,8 @@ public record HealthResponse(
                     }
                 }
             } catch (IllegalArgumentException e) {
-                // An invalid registration is reported only if the service selects the instance.
+                // Report an invalid registration only if the instance matches the service's meta
+                // selector.
                 if (hasMeta(entry, service)) {
                     skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
                 }
@@ -143,9 +146,10 @@ public record HealthResponse(
     }
 
     /**
-     * Returns the entry of the writer, if there is one, and the invalid entries, which the caller
-     * reports as skipped. The choice of the writer ignores whether host names resolve, because
-     * controllers on different hosts may get different DNS results.
+     * Removes the standbys of a {@code single_writer} service from the entries. The result contains
+     * the writer, if there is one, and the invalid entries, so that the caller can report them as
+     * skipped. DNS results do not affect the choice of the writer, because they may differ between
+     * controllers on different hosts.
      */
     private static List<JsonNode> withoutStandbys(List<JsonNode> entries, ServiceConfig service) {
         Map<Boolean, List<JsonNode>> byValidity =
@@ -168,8 +172,9 @@ public record HealthResponse(
     }
 
     /**
-     * Chooses between two instances with the same address, and records the other as skipped. The
-     * first wins unless only the second accepts requests.
+     * Returns the instance to serve when two have the same address, and records the other as
+     * skipped. Prefers {@code first}, except when {@code second} accepts requests and {@code first}
+     * does not.
      */
     private static DesiredServer resolveDuplicate(
             DesiredServer first, DesiredServer second, List<SkippedInstance> skipped) {

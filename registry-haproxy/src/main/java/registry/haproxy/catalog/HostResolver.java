@@ -25,10 +25,10 @@ import org.slf4j.LoggerFactory;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * Resolves the host names of one service's instances periodically with the system resolver. A
- * failed lookup keeps the last address. Lookups run in the background, and {@link #track} waits up
- * to 500 ms for new names, so a slow name server delays an update from the registry by at most that
- * long. Thread-safe.
+ * Periodically resolves the host names of one service's instances with the system resolver. After a
+ * failed lookup, the last address is kept. Lookups run in the background, but {@link #track} waits
+ * up to 500 ms for new names. A slow name server therefore delays an update from the registry by at
+ * most 500 ms. Thread-safe.
  */
 final class HostResolver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostResolver.class);
@@ -82,8 +82,8 @@ final class HostResolver implements AutoCloseable {
     }
 
     /**
-     * Replaces the set of tracked names. Blocks for up to 500 ms until the first lookup of each new
-     * name has completed.
+     * Replaces the set of tracked names. Blocks until the first lookup of each new name has
+     * completed, but for at most 500 ms.
      */
     void track(Set<String> names) throws InterruptedException {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

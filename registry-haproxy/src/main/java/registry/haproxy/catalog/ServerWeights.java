@@ -16,11 +16,11 @@ import registry.haproxy.config.ControllerConfig.Subset;
  *
  * <ol>
  *   <li>Each subset's percentage is divided among its available instances in proportion to their
- *       registered weights. A subset without one contributes nothing, so the others absorb its
- *       share.
+ *       registered weights. If a subset has no available instance, its traffic goes to the other
+ *       subsets.
  *   <li>The results are multiplied by the factor that loses the least precision in rounding.
- *   <li>The rounding error is carried from one instance of a subset to the next, so that the
- *       subset's total stays accurate even if it has many instances and a small share.
+ *   <li>The rounding error is carried from one instance of a subset to the next. This keeps the
+ *       subset's total accurate even if it has many instances and a small share.
  * </ol>
  */
 final class ServerWeights {
@@ -48,7 +48,10 @@ final class ServerWeights {
                         : DesiredServer::takesRequests);
     }
 
-    /** Keeps the ratios of the registered weights. A positive weight never becomes 0. */
+    /**
+     * Scales the registered weights down to at most 256, preserving their ratios as far as
+     * possible. A positive weight never becomes 0.
+     */
     private static List<DesiredServer> scale(List<DesiredServer> instances) {
         int largest = instances.stream().mapToInt(DesiredServer::weight).max().orElse(0);
         if (largest <= MAX_WEIGHT) {
@@ -120,8 +123,8 @@ final class ServerWeights {
     }
 
     /**
-     * Returns the factor that maps {@code largest} to a weight from 128 to 256 and gives {@code
-     * values} the smallest relative rounding error.
+     * Returns the scaling factor that gives {@code values} the smallest relative rounding error.
+     * Only factors that map {@code largest} to a weight from 128 to 256 are considered.
      */
     private static double bestFactor(double largest, double[] values) {
         double best = 0;

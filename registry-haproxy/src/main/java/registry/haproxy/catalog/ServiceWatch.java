@@ -51,13 +51,16 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     private final HostResolver resolver;
 
-    /** The last usable response of a service with host names. */
+    /**
+     * The last usable response, which is published again when a host name resolves to a new
+     * address. Only set if the service allows host names.
+     */
     @GuardedBy("this")
     private @Nullable Response lastResponse;
 
     /**
-     * A parsed response that has instances. It is reused when a blocking query returns the same
-     * response again.
+     * A cached parse result for a response with at least one instance. It is reused when the next
+     * blocking query returns the same index and body.
      */
     private record Parsed(long index, int bodyHash, HealthResponse health) {}
 
@@ -71,8 +74,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /**
      * The entries of a health response.
      *
-     * @param unfiltered the result of the same query without the service's selectors; requested
-     *     only if {@code entries} has no usable or failing instance
+     * @param unfiltered the result of the same query without the service's selectors. That query is
+     *     sent only if {@code entries} contains no healthy, draining or failing instance; otherwise
+     *     this list is empty.
      */
     private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
 
@@ -243,7 +247,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     private void resolveAndPublish(Response response) throws InterruptedException {
         synchronized (this) {
-            // The resolver is about to drop names that the previous response needs.
+            // Clear the previous response so that it is not published again. The resolver is about
+            // to drop host names that it refers to.
             lastResponse = null;
         }
         resolver.track(HealthResponse.hostnames(response.entries(), service));

@@ -7,10 +7,11 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * Orders the passing instances of a {@code single_writer} service. The first one is the writer.
  *
- * <p>Instances are ordered by the Raft index at which they became eligible, and then by node name
- * and service ID. These values come from the health response, so all controllers choose the same
- * writer regardless of their clocks, start times and missed responses. An instance that becomes
- * eligible later has a higher index, so it does not replace the current writer.
+ * <p>An instance is eligible when it is passing and matches the service's selectors. Instances are
+ * ordered by the Raft index at which they became eligible, and then by node name and service ID.
+ * These values come from the health response, so all controllers choose the same writer regardless
+ * of their clocks, start times and missed responses. An instance that becomes eligible later has a
+ * higher index, so it does not replace the current writer.
  */
 final class WriterOrder {
     private WriterOrder() {}
@@ -23,9 +24,11 @@ final class WriterOrder {
 
     private static long eligibleSince(JsonNode entry, ServiceConfig service) {
         JsonNode instance = entry.path("Service");
-        // Consul does not report PassingIndex.
+        // Consul does not report PassingIndex, so fall back to the index at which the instance was
+        // registered.
         long index = entry.path("PassingIndex").asLong(instance.path("CreateIndex").asLong());
-        // The last change to a registration may be the one that made it match the selectors.
+        // The instance may have started to match the selectors only with its most recent
+        // modification, so count it as eligible from that index.
         boolean hasFilter = service.filter() != null;
         if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
             index = Math.max(index, instance.path("ModifyIndex").asLong());

@@ -41,10 +41,10 @@ public final class AtomicFile {
 
     /**
      * Replaces a file that HAProxy reads, possibly as a different user. The file is not rewritten
-     * if its content is unchanged.
+     * if its content is unchanged. If {@code reference} exists, its permissions are copied to the
+     * target. Its owner and group are copied too, if this process is allowed to set them.
      *
-     * @param reference if this file exists, the target gets its permissions and, where this process
-     *     is allowed to set them, its owner and group
+     * @param reference the file whose permissions, owner and group are copied
      */
     public static void write(Path target, byte[] content, Path reference) throws IOException {
         if (!Files.exists(reference)) {

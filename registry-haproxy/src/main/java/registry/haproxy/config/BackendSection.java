@@ -22,7 +22,7 @@ public record BackendSection(List<String> inherited, List<String> declared) {
             Pattern.compile(
                     "(option (httpchk|smtpchk|ssl-hello-chk|(?!log-)\\S+-check)|(http|tcp)-check)( .*)?");
 
-    /** Parses a value of {@link ConfigTemplate#settings}. */
+    /** Parses the text of one section, as returned by {@link ConfigTemplate#settings}. */
     public static BackendSection of(String settings) {
         List<String> lines = settings.lines().map(BackendSection::normalize).toList();
         int start = 0;
@@ -48,7 +48,10 @@ public record BackendSection(List<String> inherited, List<String> declared) {
                 .filter(line -> startsWith(line, words));
     }
 
-    /** Returns the line that takes effect among those that start with the given words. */
+    /**
+     * Returns the last line that starts with the given words. This is the line that takes effect in
+     * HAProxy.
+     */
     public Optional<String> last(String words) {
         return lines(words).reduce((_, later) -> later);
     }
@@ -68,12 +71,18 @@ public record BackendSection(List<String> inherited, List<String> declared) {
                 .collect(Collectors.joining());
     }
 
-    /** Returns whether the section itself configures a check that does more than connect. */
+    /**
+     * Returns whether the section itself, not its {@code defaults}, configures a health check that
+     * goes beyond opening a TCP connection.
+     */
     public boolean definesCheck() {
         return declared.stream().anyMatch(CHECK.asMatchPredicate());
     }
 
-    /** Returns the lines of the effective check; empty if the check only connects. */
+    /**
+     * Returns the lines that configure the effective health check. The list is empty if the check
+     * only opens a TCP connection.
+     */
     public List<String> checkLines() {
         return (definesCheck() ? declared : inherited)
                 .stream().filter(CHECK.asMatchPredicate()).toList();

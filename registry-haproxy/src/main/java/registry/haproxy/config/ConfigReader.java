@@ -148,11 +148,12 @@ public final class ConfigReader {
     }
 
     /**
-     * Returns the service and, if its {@code backup} names a datacenter, a copy that serves the
-     * instances of that datacenter. The copy has a backend but no frontend or routes.
+     * Returns a list that starts with the service. If the service's {@code backup} names a
+     * datacenter, the list also contains a generated service for the instances in that datacenter.
+     * The generated service has a backend but no frontend or routes.
      *
-     * @param keys the keys of the configured services; any other {@code backup} value is a
-     *     datacenter
+     * @param keys the keys of the configured services; a {@code backup} value that is not one of
+     *     them names a datacenter
      */
     private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
         ArrayNode expanded = MAPPER.createArrayNode().add(service);
@@ -169,9 +170,9 @@ public final class ConfigReader {
     }
 
     /**
-     * Converts the JSON form of a service, which must include its defaults. If the service's {@code
-     * backup} is not one of {@code keys}, it names a datacenter, and the result has a second
-     * element for that datacenter.
+     * Converts a service from its JSON form, in which the defaults must already be filled in. A
+     * {@code backup} value that is not one of {@code keys} names a datacenter. In that case, the
+     * result also contains a generated service for that datacenter.
      */
     public static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
         return List.of(MAPPER.convertValue(withStandby(service, keys), ServiceConfig[].class));
@@ -206,8 +207,8 @@ public final class ConfigReader {
     }
 
     /**
-     * Reports settings that conflict with each other or refer to something undefined, including
-     * those that HAProxy would accept but never use.
+     * Reports settings that conflict with each other or refer to something undefined. This includes
+     * settings that HAProxy would accept but never use.
      */
     private void checkConflicts(ControllerConfig config) {
         AgentsTls tls = config.agentsTls();

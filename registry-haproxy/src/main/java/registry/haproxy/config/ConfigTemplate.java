@@ -112,9 +112,9 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns the text that applies to each {@code backend} and {@code listen} section of an
-     * HAProxy configuration, by name: the inherited {@code defaults} followed by the section
-     * itself.
+     * Returns the effective settings of each {@code backend} and {@code listen} section of an
+     * HAProxy configuration, by section name. Each value is the text of the inherited {@code
+     * defaults} section, followed by the text of the section itself.
      */
     public static Map<String, String> settings(String text) {
         Map<String, String> settings = new HashMap<>();
@@ -161,8 +161,8 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a template with {@code @frontends} appended if it is missing, and with
-     * {@code @backend} appended for each service that has no directive yet.
+     * Returns a copy of the template with the missing directives appended: {@code @frontends}, and
+     * {@code @backend} for each service that the template does not mention in a directive.
      */
     public ConfigTemplate withServices(Collection<String> services) {
         Set<String> placed = serviceDirectives().keySet();
@@ -198,8 +198,8 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns this template with a directive for the internal frontends, which should not inherit
-     * the user's defaults.
+     * Returns a copy of the template with a directive that marks where the controller's internal
+     * frontends are inserted. These frontends should not inherit the user's defaults.
      *
      * <p>Normally, {@code @isolated} is inserted before the first {@code defaults} section. A
      * generated {@code defaults} section in that position does not affect the user's sections. If

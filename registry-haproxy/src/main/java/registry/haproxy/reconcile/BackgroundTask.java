@@ -10,8 +10,8 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
 
 /**
- * A task that may block for seconds, such as an fsync or {@code haproxy -c}, and so must not run on
- * the thread that updates servers. Runs never overlap. Requests that arrive during a run are
+ * Runs a slow action, such as an fsync or {@code haproxy -c}, on a background thread so that it
+ * does not delay server updates. Runs never overlap. Requests that arrive during a run are
  * coalesced into one more run. Thread-safe.
  */
 final class BackgroundTask {
@@ -51,7 +51,10 @@ final class BackgroundTask {
         return failure;
     }
 
-    /** Waits for the requested runs to complete, and interrupts them if they take too long. */
+    /**
+     * Waits up to four seconds for the requested runs to complete, and then interrupts the
+     * background thread if it is still running.
+     */
     void finish() throws InterruptedException {
         Thread running;
         synchronized (this) {

@@ -15,11 +15,13 @@ import registry.haproxy.config.ControllerConfig.CheckType;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * HAProxy's health check for one backend. Each setting comes from the service's {@code check} key,
- * then from the user's own HAProxy directives, and then from the defaults in this class.
+ * HAProxy's health check for one backend. Each setting is taken from the first source that defines
+ * it: the service's {@code check} key, the user's own HAProxy directives, or the defaults in this
+ * class.
  *
- * <p>The defaults treat a slow instance as alive. Five timeouts of 2 s take as long as HAProxy's
- * own defaults need to remove an instance, while five refused connections take less than a second.
+ * <p>The defaults tolerate a slow instance but remove a dead one quickly. A slow instance is marked
+ * as down after five timeouts of 2 s, which takes as long as with HAProxy's own defaults. An
+ * instance that refuses connections fails five checks in less than a second.
  *
  * @param directives lines to add to the backend section
  * @param serverOptions options to add to each server, each preceded by a space
@@ -35,8 +37,8 @@ record CheckPolicy(
     private static final int FALL = 5;
 
     /**
-     * The default {@code rise}. It is not 1, because HAProxy would then end a server's slow start
-     * when it loads the state file.
+     * The default {@code rise}. With a value of 1, HAProxy would end a server's slow start when it
+     * loads the state file.
      */
     private static final int RISE = 2;
 
@@ -50,8 +52,8 @@ record CheckPolicy(
         IMMEDIATE,
         AFTER_CHECK,
         /**
-         * Admission after the check passes, or immediately if the backend has no other usable
-         * server.
+         * The server receives traffic after its check passes. If the backend has no other usable
+         * server, it receives traffic immediately.
          */
         AFTER_CHECK_UNLESS_ALONE;
 
@@ -99,8 +101,8 @@ record CheckPolicy(
         if (isProtocolCheck && !section.isHttp()) {
             admission = Admission.AFTER_CHECK;
         } else if (isProtocolCheck || usesTls(service, userOptions)) {
-            // With TLS, wait for the check too, because only its handshake detects a wrong
-            // certificate.
+            // A TLS server also waits for its first check, because only the check's TLS handshake
+            // detects a wrong certificate before clients do.
             admission = Admission.AFTER_CHECK_UNLESS_ALONE;
         }
         return new CheckPolicy(
@@ -127,8 +129,9 @@ record CheckPolicy(
     }
 
     /**
-     * Formats one server option. Returns an empty string if {@code configured} is null and the
-     * user's options set this option or {@code inter}. The user's value or HAProxy's default then
+     * Formats one server option, using {@code defaultValue} if {@code configured} is null. The
+     * default is not used if the user's server options set this option or {@code inter}. In that
+     * case the result is an empty string, so that the user's value or HAProxy's own default
      * applies.
      */
     private static String option(

@@ -272,8 +272,9 @@ public final class ConfigFile {
     }
 
     /**
-     * Replaces the file name and line number in an HAProxy message with the line itself, because
-     * {@code candidate} is deleted after validation.
+     * Rewrites an HAProxy message so that it quotes the offending line instead of giving a file
+     * name and line number. The location would be useless, because {@code candidate} is deleted
+     * after validation.
      */
     private static String explain(String alert, Path candidate, List<String> text) {
         String message = PREFIX.matcher(alert).replaceFirst("");
@@ -286,7 +287,10 @@ public final class ConfigFile {
         return LogSanitizer.quoted(text.get(number - 1).strip()) + message.substring(end + 1);
     }
 
-    /** Backs up the current file before it is replaced by one that HAProxy has not loaded yet. */
+    /**
+     * Backs up the current file. Call this before replacing it with a file that HAProxy has not
+     * loaded yet.
+     */
     void backUp() throws IOException {
         String current = text();
         if (current.isEmpty()) {

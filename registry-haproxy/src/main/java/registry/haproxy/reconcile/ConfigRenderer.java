@@ -32,9 +32,9 @@ import registry.haproxy.runtime.AdminSocket;
 import registry.haproxy.runtime.HaproxyVersion;
 
 /**
- * The generator of the complete {@code haproxy.cfg}. The file lists the current instances in the
- * slots that they have in the running process, so that HAProxy routes correctly from its first
- * request even if it restarts without the controller. Not thread-safe.
+ * The generator of the complete {@code haproxy.cfg}. The file lists each current instance in the
+ * same server slot as in the running process. HAProxy therefore routes correctly from its first
+ * request, even if it restarts while the controller is down. Not thread-safe.
  */
 public final class ConfigRenderer {
     /** The start of every generated file. */
@@ -167,7 +167,7 @@ public final class ConfigRenderer {
         return "# The service " + service.key() + " was removed. Its backend is draining.";
     }
 
-    /** Returns the state file that the configuration with these servers refers to. */
+    /** Returns the path of the server state file for the given assignment of instances to slots. */
     Path stateFile(Map<String, List<Optional<DesiredServer>>> slots) {
         var servers = new StringBuilder();
         for (ServiceConfig service : services.values()) {
@@ -226,7 +226,7 @@ public final class ConfigRenderer {
      * instances to slots. The hash is stable across restarts of the controller.
      *
      * <p>The result is positive and less than 2^48, and its low byte is 0. The reconciler changes
-     * that byte to force a reload of an unchanged structure.
+     * that byte to force a reload when the structure has not changed.
      *
      * @param slots the number of slots of each service, by key
      */
@@ -236,8 +236,8 @@ public final class ConfigRenderer {
             slots.forEach(
                     (key, count) -> empty.put(key, Collections.nCopies(count, Optional.empty())));
             var text = new StringBuilder(render(0, empty));
-            // Include the server options separately, because dynamic servers have no lines in this
-            // rendering.
+            // Hash the server options separately. The text above has no server lines for services
+            // with dynamic servers, so it lacks their options.
             services.values().forEach(service -> text.append(options(service)));
             byte[] bytes = text.toString().getBytes(StandardCharsets.UTF_8);
             version = Math.max(1, Long.parseLong(Sha256.hex(bytes, 5), 16)) << 8;
@@ -263,9 +263,10 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns the options for a server that is added at run time. They include the {@code
-     * default-server} options, which HAProxy does not apply to such a server, except those for DNS
-     * resolution.
+     * Returns the options for a server that is added at run time. HAProxy does not apply {@code
+     * default-server} to such a server, so the {@code default-server} options are repeated in the
+     * result. The DNS resolution options ({@code init-addr}, {@code resolvers} and {@code
+     * resolve-*}) are left out.
      */
     String addedOptions(ServiceConfig service) {
         return section(service.key())
@@ -360,8 +361,9 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns whether the backend is generated. A generated HTTP backend retries an aborted request
-     * on another server.
+     * Returns whether HAProxy is known to retry the backend's aborted HTTP requests on another
+     * server. This is assumed for every backend that the controller generates, and for none that
+     * the user wrote.
      */
     boolean isRetried(String key) {
         return "backend".equals(serviceDirectives.get(key));
@@ -380,8 +382,9 @@ public final class ConfigRenderer {
         HaproxyConfig haproxy = config.haproxy();
         if (haproxy.maxConnections() != null) {
             addUnlessSet(out, "maxconn", "maxconn " + haproxy.maxConnections());
-            // HAProxy counts a file descriptor for each unused slot. Without this line it would
-            // exit, instead of logging a warning, if that estimate exceeds the process's limit.
+            // HAProxy's estimate of the file descriptors it needs includes one for each unused
+            // slot. If the estimate exceeds the process's limit, "no strict-limits" makes HAProxy
+            // log a warning instead of exiting.
             addUnlessSet(out, "(no )?strict-limits", "no strict-limits");
         }
         AdminSocket.missing(haproxy.socket(), global)
@@ -477,9 +480,9 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Writes the header of a frontend. HAProxy 3.3 rejects a frontend with the same name as a
-     * backend, so {@code :in} is appended to the key of a service. Configured keys cannot contain a
-     * colon.
+     * Writes the header of a frontend. If {@code key} is also the key of a service, the frontend is
+     * named {@code key:in}, because HAProxy 3.3 rejects a frontend with the same name as a backend.
+     * That name is unique, because configured keys cannot contain a colon.
      */
     private void frontend(StringBuilder out, String key, Mode mode) {
         String name = services.containsKey(key) ? key + ":in" : key;

@@ -15,9 +15,9 @@ import registry.haproxy.runtime.Slot;
 
 /**
  * Keeps HAProxy's files up to date, so that HAProxy can be restarted or reloaded at any time. The
- * reconciler thread renders the files. While HAProxy is running, writing, validating and reloading
- * happen in the background, because they take seconds for a large configuration and must not delay
- * server changes.
+ * reconciler thread renders the files. While HAProxy is running, a background task writes and
+ * validates them and reloads HAProxy. That work takes seconds for a large configuration and must
+ * not delay server changes.
  */
 final class ConfigUpdater {
     private final RuntimeApi worker;
@@ -97,7 +97,10 @@ final class ConfigUpdater {
         }
     }
 
-    /** Schedules a step that advances a reload, or repairs files that were changed by hand. */
+    /**
+     * Schedules a background call of {@link Reloader#step}, which advances a reload in progress or
+     * overwrites manual changes to the files.
+     */
     void requestStep() {
         task.request();
     }

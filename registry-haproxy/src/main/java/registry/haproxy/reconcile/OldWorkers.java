@@ -19,13 +19,14 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Closes connections in the workers that earlier reloads have replaced. An old worker runs no
- * health checks and rejects server commands. This class therefore closes its connections
- * individually, at the time when the current worker would close them.
+ * Closes connections in old workers, which are the HAProxy workers that earlier reloads have
+ * replaced. An old worker runs no health checks and rejects server commands. This class therefore
+ * closes an old worker's connections one by one, at the time when the current worker would close
+ * them.
  *
- * <p>HAProxy 2.6 may drop connections of a worker that is queried while it exits. This class
- * therefore queries old workers only at startup, to learn which instances they use, and when
- * connections to an instance must be closed. Not thread-safe.
+ * <p>HAProxy 2.6 may drop a worker's connections if that worker is queried while it exits. Old
+ * workers are therefore queried in only two cases: once at startup, to learn which instances they
+ * use, and when connections to an instance must be closed. Not thread-safe.
  */
 final class OldWorkers {
     private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
@@ -42,8 +43,8 @@ final class OldWorkers {
         ServiceConfig service;
 
         /**
-         * The {@link System#nanoTime} at which the instance left the current worker; null while it
-         * is in service.
+         * The {@link System#nanoTime} at which the instance was taken out of service in the current
+         * worker; null while it is in service.
          */
         @Nullable Long leftAt;
 

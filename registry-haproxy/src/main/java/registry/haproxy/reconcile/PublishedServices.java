@@ -53,8 +53,9 @@ public final class PublishedServices implements Runnable {
     private static final long MIN_POLL_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
 
     /**
-     * The rate limit for changes: one a minute, after a burst of 20. Each change causes a reload,
-     * and the old worker keeps running as long as it has connections.
+     * The rate limit for changes to the set of published services: one per minute, after a burst of
+     * 20. Each change causes a reload, and the old worker keeps running as long as it has
+     * connections.
      */
     private static final long CHANGE_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
@@ -63,8 +64,8 @@ public final class PublishedServices implements Runnable {
     private final Consumer<ControllerConfig> onChange;
 
     /**
-     * The tags of each matching service, by name. If two services need the same host name, the
-     * earlier one gets it.
+     * The tags of each service that matches a publish rule, by service name. If two services need
+     * the same host name, the one that was inserted first gets it.
      */
     @GuardedBy("this")
     private final Map<String, Set<String>> listed = new LinkedHashMap<>();
@@ -266,8 +267,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns whether a service is served with any instances, including stale ones after the
-     * registry has lost data.
+     * Returns whether HAProxy should serve at least one instance of the published service. Stale
+     * instances that are kept after the registry has lost data also count.
      */
     @GuardedBy("this")
     private boolean hasInstances(String name) {
@@ -277,8 +278,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Validates the configuration with HAProxy, and marks the published services that the error
-     * mentions as rejected. Returns whether any service was newly rejected.
+     * Validates the configuration with {@code haproxy -c}. If that fails, marks each published
+     * service that is named in the error message as rejected. Returns whether any service was newly
+     * rejected.
      */
     @GuardedBy("this")
     private boolean recordRejections(ControllerConfig next) {

@@ -87,7 +87,10 @@ public final class Reconciler implements Runnable {
     /** How long before a certificate expires the controller starts to warn about it. */
     private static final Duration CERTIFICATE_WARNING_PERIOD = Duration.ofDays(2);
 
-    /** A margin for the rounding of HAProxy's timestamps and the delay before a slot is freed. */
+    /**
+     * Extra time for which the reconciler stays active after a server's timer should have expired.
+     * It covers the rounding of HAProxy's timestamps and the delay before a slot is freed.
+     */
     private static final long TIMER_MARGIN_SECONDS = 5;
 
     private static final Pattern VERSION =
@@ -141,7 +144,10 @@ public final class Reconciler implements Runnable {
     /** The fingerprint of the last {@code show servers state} output. */
     private long serversFingerprint;
 
-    /** Whether the last comparison started a change that the next full pass must continue. */
+    /**
+     * Whether a multi-step change is in progress, such as freeing slots or a writer handover, so
+     * that the next full pass must run soon.
+     */
     private boolean needsPassSoon;
 
     private boolean started;
@@ -265,9 +271,9 @@ public final class Reconciler implements Runnable {
 
     private void applyNewConfig() {
         if (renderer.config() != config) {
-            // Retry a rejected configuration only if the configuration file was reloaded.
-            // Otherwise, each newly published service would make HAProxy try again to bind a port
-            // that is in use.
+            // Retry a rejected configuration only if the controller's configuration file was
+            // reloaded. If every change caused a retry, each newly published service would make
+            // HAProxy try again to bind a port that is in use.
             if (renderer.config().haproxy() != config.haproxy()) {
                 reloader.clearRejection();
             }
@@ -299,7 +305,10 @@ public final class Reconciler implements Runnable {
                         || schedule.hasWaitedForRegistry(true));
     }
 
-    /** Runs steps 2 to 7 and schedules the next pass. Returns true if no server needed a change. */
+    /**
+     * Runs steps 2 to 7 of the class comment and schedules the next pass. Returns true if HAProxy
+     * is running and no server needed a change.
+     */
     private boolean syncWorker(Set<String> dirty, boolean full, List<String> problems)
             throws IOException {
         Session session;
@@ -402,8 +411,8 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Returns whether a backend is waiting for a period to end, such as a drain time, a slow start
-     * or the {@code on_empty} time. The reconciler must not become idle until then.
+     * Returns whether a backend is waiting for a timer, such as a drain time, a slow start or the
+     * {@code on_empty} time. The reconciler must not become idle while such a timer is running.
      */
     private boolean hasRunningTimers(Map<String, List<Slot>> actual) {
         for (ServiceConfig service : renderer.config().services()) {
@@ -425,8 +434,8 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Returns whether the worker is the same as in the last pass and, if a poll is due, its servers
-     * are unchanged.
+     * Returns whether nothing has changed in HAProxy since the last pass. The worker's PID is
+     * always compared. The fingerprint of the servers is compared only if a poll is due.
      */
     private boolean isUnchanged(Session session) throws IOException {
         if (session.info("Pid") != workerPid) {
@@ -455,8 +464,8 @@ public final class Reconciler implements Runnable {
 
     private void handOverWriters(Session session, List<SlotPlan> plans, List<String> problems)
             throws IOException {
-        // Do not wait for the file if writes are failing, because a full disk must not leave the
-        // service without a writer.
+        // A new writer normally waits until haproxy.cfg has been written. Skip that wait if
+        // writing fails, because a full disk must not leave the service without a writer.
         boolean cannotWrite = configUpdater.failure() != null;
         List<SlotPlan> ready =
                 plans.stream()

@@ -86,8 +86,9 @@ public final class Reloader {
     /**
      * A configuration that failed and is not retried before {@code retryAt}.
      *
-     * @param version the rejected version, or 0 to reject all versions. A failed load rejects all
-     *     versions, because its cause, such as a port in use, would affect them too.
+     * @param version the rejected version, or 0 to reject all versions. All versions are rejected
+     *     after HAProxy fails to load a configuration, because the cause, such as a port in use,
+     *     would affect other versions too.
      */
     private record Rejected(long version, String reason, Duration retryDelay, long retryAt) {}
 
@@ -140,10 +141,10 @@ public final class Reloader {
     }
 
     /**
-     * Writes the files for an HAProxy that is not running.
+     * Writes the files for an HAProxy that is not running. If the instances of some services are
+     * still unknown, an existing file with the same version is kept.
      *
-     * @param complete whether the instances of all services are known; if not, an existing file
-     *     with the same version is kept
+     * @param complete whether the instances of all services are known
      */
     synchronized void prepareStart(RenderedConfig config, boolean complete) throws IOException {
         if (isWaitingForLoad()) {
@@ -185,11 +186,13 @@ public final class Reloader {
     }
 
     /**
-     * Takes one step toward having {@code desired} on disk and in the running process.
+     * Performs the next step that is needed to write {@code desired} to disk and load it into
+     * HAProxy.
      *
-     * @param running the loaded configuration, rendered with the current servers; null if it is not
-     *     known. It is kept on disk while {@code desired} is rejected.
-     * @param loaded the version that the worker behind {@code session} reports; 0 for none
+     * @param running the loaded configuration, rendered with the current servers, or null if it is
+     *     not known. While {@code desired} is rejected, this configuration is written to disk
+     *     instead.
+     * @param loaded the version that the worker of {@code session} reports, or 0 if it reports none
      */
     synchronized void step(
             RenderedConfig desired, @Nullable RenderedConfig running, long loaded, Session session)
@@ -322,8 +325,9 @@ public final class Reloader {
     }
 
     /**
-     * Returns whether the reload failed. HAProxy 3.2 does not count consecutive failures, but it
-     * lists no current worker after one.
+     * Returns whether the reload failed. Normally the master's failure count increases. HAProxy 3.2
+     * does not increase it for consecutive failures, so there a failure is recognized by the master
+     * listing no current worker.
      */
     private static boolean hasFailed(MasterCli.Processes processes, Pending reload, long now) {
         return processes.failed() > reload.failedBefore()

@@ -32,15 +32,16 @@ import registry.haproxy.runtime.MasterCli;
 
 /**
  * Keeps the backend of a removed or renamed service until it has drained. Old workers still have
- * connections to its instances, and they forward the last request of each idle client to it.
+ * connections to the service's instances. They also forward one more request from each idle client
+ * to this backend in the current worker.
  *
  * <ol>
  *   <li>A service that disappears from the configuration is added back without its frontend and
- *       routes, marked as {@link ServiceConfig#removed}. It still follows the registry. If it has
- *       no usable instance, requests go to the service that has taken over all of its routes and
- *       addresses.
- *   <li>{@link OldWorkers} closes its connections when {@code drain} has passed.
- *   <li>The service is dropped after that, as soon as no old worker can have an idle client.
+ *       routes, marked as {@link ServiceConfig#removed}. Its instances are still updated from the
+ *       registry. If it has no usable instance, requests go to the service that has taken over all
+ *       of its routes and addresses.
+ *   <li>{@link OldWorkers} closes the service's connections when its {@code drain} time has passed.
+ *   <li>The service is then dropped as soon as no old worker can still have an idle client.
  * </ol>
  *
  * <p>The services are stored in the data directory, so that a removal is also detected across a
@@ -129,7 +130,8 @@ public final class RemovedServices implements Runnable {
     @GuardedBy("this")
     private List<ServiceConfig> drainingBackends(List<ServiceConfig> removed) throws IOException {
         Map<String, String> sections = ConfigTemplate.settings(configFile.text());
-        // The user may have kept the section and given it static servers.
+        // Skip backends that the new configuration still defines. The user may have kept the
+        // section in the template and given it static servers.
         Set<String> definedBackends =
                 ConfigTemplate.settings(new ConfigRenderer(configured).text()).keySet();
         List<ServiceConfig> backends = new ArrayList<>();
@@ -229,7 +231,8 @@ public final class RemovedServices implements Runnable {
         long now = System.nanoTime();
         List<ServiceConfig> draining = new ArrayList<>();
         for (ServiceConfig service : removed) {
-            // Draining starts with the reload, which an invalid configuration can delay.
+            // The drain time starts when haproxy.cfg marks the backend as removed. An invalid
+            // configuration can delay that.
             if (text.contains(ConfigRenderer.removedComment(service))) {
                 drainingSince.putIfAbsent(service.key(), now);
             }

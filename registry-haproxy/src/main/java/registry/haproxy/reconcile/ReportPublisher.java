@@ -21,9 +21,9 @@ import registry.haproxy.config.LogSanitizer;
 
 /**
  * A background loop that publishes the {@link StatusBoard} report under {@code registry-haproxy/}
- * in the registry's key/value store. A session holds the key while the controller and its agent's
- * node are alive. After a failure the report remains without a session, which shows that the
- * controller has stopped reporting.
+ * in the registry's key/value store. The key is locked by a session for as long as the controller
+ * and its agent's node are alive. If either fails, the report remains but is no longer locked.
+ * Readers can use this to detect that the controller has stopped reporting.
  */
 public final class ReportPublisher implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
@@ -59,7 +59,9 @@ public final class ReportPublisher implements Runnable {
     /** The session ID, or empty if there is no session. */
     private String session = "";
 
-    /** The node of the first session, which is normally the local node. */
+    /**
+     * The name of the node on which the first session was created. This is normally the local node.
+     */
     private String node = "";
 
     private long renewedAt;
@@ -145,7 +147,8 @@ public final class ReportPublisher implements Runnable {
         String acquire = key() + "?acquire=" + session;
         String acquired = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
         if (!acquired.strip().equals("true")) {
-            // The session belongs to a previous controller that was killed.
+            // The key is still locked by the session of a previous controller that was killed.
+            // Destroy that session.
             JsonNode holder =
                     Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);

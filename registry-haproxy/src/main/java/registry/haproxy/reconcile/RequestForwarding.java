@@ -15,20 +15,22 @@ import registry.haproxy.config.ControllerConfig.Mode;
 /**
  * The directives with which an old worker forwards requests to the current worker.
  *
- * <p>After a reload, an idle client connection stays with the old worker for one more request. That
- * worker runs no checks and accepts no server changes, so the current worker must choose the
- * server. The request passes through its backend twice, and every effect must happen once:
+ * <p>After a reload, an idle client connection stays with the old worker for one more request. The
+ * old worker runs no checks and accepts no server changes, so the current worker must choose the
+ * server. The request therefore passes through its backend twice, once in each worker. The work is
+ * divided so that nothing is done twice:
  *
  * <ol>
- *   <li>The old worker applies the rules and writes the log line, because only it knows the
- *       client's connection. It ignores persistence, and sends the request to a UNIX socket.
+ *   <li>The old worker applies the rules and writes the log line, because only it has the client's
+ *       connection. It ignores session persistence and sends the request to a UNIX socket.
  *   <li>An internal frontend of the current worker removes the internal headers and selects the
- *       backend, which skips its rules, applies persistence and chooses a server.
+ *       backend. The backend skips its rules, applies session persistence and chooses a server.
  * </ol>
  */
 final class RequestForwarding {
     /**
-     * The prefix of the internal frontends. No name derived from a service has two colons in a row.
+     * The name prefix of the internal frontends. It cannot collide with a name derived from a
+     * service, because those never contain two consecutive colons.
      */
     private static final String PREFIX = "forwarded::";
 
@@ -99,9 +101,9 @@ final class RequestForwarding {
     }
 
     /**
-     * Returns whether a backend's requests can be forwarded. It must use HTTP and have no {@code
-     * redirect} directive, which, unlike {@code http-request redirect}, cannot be skipped in the
-     * second pass.
+     * Returns whether a backend's requests can be forwarded. The backend must use HTTP and have no
+     * {@code redirect} directive. Unlike {@code http-request redirect}, that directive cannot be
+     * skipped when the request passes through the backend a second time.
      */
     private static boolean appliesTo(BackendSection section) {
         return section.isHttp() && !section.has("redirect");
@@ -127,9 +129,10 @@ final class RequestForwarding {
     }
 
     /**
-     * Inserts a line before the first match, if there is one. Inserting it earlier could cause a
-     * warning from HAProxy about the order of rule sets. If a conditional block starts before the
-     * match, the line is inserted before that block.
+     * Inserts {@code line} before the first line that matches {@code regex}, and does nothing if
+     * there is no match. If an {@code .if} block starts before the match, the line is inserted
+     * before that block instead. The line is not simply put at the top of the section, because
+     * HAProxy warns about rule sets that are out of order.
      */
     private static void insertBefore(List<String> lines, String regex, String line) {
         if (indexOf(lines, regex) >= 0) {
@@ -194,7 +197,8 @@ final class RequestForwarding {
         }
         String name = words.get(1);
         if (words.contains("prefix")) {
-            // Each pass removes one "SERVER~" prefix from the value.
+            // Duplicate the "SERVER~" prefix of the cookie value, because each of the two workers
+            // removes one.
             return Optional.of(
                     "http-request replace-header cookie '^(.*; *)?%s=([^~;]*~)(.*)' '\\1%s=\\2\\2\\3'"
                             .formatted(name, name));
@@ -215,10 +219,10 @@ final class RequestForwarding {
         if (!appliesTo(section)) {
             return List.of();
         }
-        // Load balancing must not choose these servers. Disabling them is preferred, because it
-        // also keeps them out of the metrics, but it requires force-persist. With force-persist,
-        // the old worker would delete a persistence cookie from the response, so backends with a
-        // cookie use weight 0 instead.
+        // These servers must be excluded from load balancing. Normally they are disabled, which
+        // also keeps them out of the metrics, and force-persist makes them reachable. However,
+        // force-persist would make the old worker delete a persistence cookie from the response.
+        // Backends with a cookie therefore use weight 0 instead.
         boolean hasCookie = section.has("cookie");
         String options =
                 (hasCookie ? "weight 0" : "disabled")
@@ -252,8 +256,8 @@ final class RequestForwarding {
     /** Returns the directives of an internal frontend, other than its mode and address. */
     List<String> frontendLines(Frontend frontend) {
         List<String> lines = new ArrayList<>(lenientOptions);
-        // An "except" network on the frontend also applies to the same option in the backend, so
-        // the header is not added twice.
+        // The old worker has already added the header, so exempt all clients here. An "except"
+        // network on the frontend also applies to the same option in the backend.
         String everyClient = frontend.isIpv6() ? "::/0" : "0.0.0.0/0";
         headerOptions.forEach(option -> lines.add(option + " except " + everyClient));
         if (frontend.waits()) {

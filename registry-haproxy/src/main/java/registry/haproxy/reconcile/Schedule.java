@@ -24,9 +24,9 @@ final class Schedule {
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(3);
 
     /**
-     * The interval between checks for a change while idle. The first failed health check of a
-     * server ends the idle state, so polling is usually back at its normal rate by the time the
-     * server is marked as down.
+     * The interval between checks for a change while the reconciler is idle. The first failed
+     * health check of a server ends the idle state. Polling is therefore usually back at its normal
+     * rate by the time the server is marked as down.
      */
     static final Duration IDLE_INTERVAL = Duration.ofMillis(500);
 
@@ -131,7 +131,10 @@ final class Schedule {
         return isPast(activeAt + IDLE_DELAY.toNanos());
     }
 
-    /** Schedules the next full pass after one that had nothing to do. */
+    /**
+     * Schedules the next full pass at the regular interval, which is longer while the reconciler is
+     * idle. Call this after a full pass that changed nothing.
+     */
     void scheduleRegularFullPass() {
         scheduleFullPass(isIdle() ? MAX_POLL_INTERVAL : FULL_PASS_INTERVAL);
     }
@@ -141,9 +144,9 @@ final class Schedule {
     }
 
     /**
-     * Extends a delay so that polling takes about 2% of the time or less. The delay is not extended
-     * beyond {@link #MAX_POLL_INTERVAL}. HAProxy needs tens of milliseconds to list thousands of
-     * servers.
+     * Extends a delay so that polling takes at most about 2% of the time, because HAProxy needs
+     * tens of milliseconds to list thousands of servers. The delay is not extended beyond {@link
+     * #MAX_POLL_INTERVAL}.
      */
     private Duration throttle(Duration delay) {
         long nanos = Math.min(lastPollNanos * 50, MAX_POLL_INTERVAL.toNanos());

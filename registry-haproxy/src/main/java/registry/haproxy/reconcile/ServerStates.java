@@ -60,9 +60,9 @@ final class ServerStates {
     }
 
     /**
-     * Returns the changes that mark servers as down in a new worker if their checks had failed in
-     * the previous worker. The state file does not include checks that failed while the
-     * configuration was loading.
+     * Returns changes that mark a server as down in a new worker if its check had failed in the
+     * previous worker. They are needed because the state file misses checks that fail while the
+     * configuration is loading.
      */
     static List<SlotChange> missedFailures(
             ConfigRenderer renderer,
@@ -86,7 +86,10 @@ final class ServerStates {
         return changes;
     }
 
-    /** Returns the state file for the configuration that is rendered from the same arguments. */
+    /**
+     * Returns the contents of the state file that belongs to the configuration with these slot
+     * assignments.
+     */
     String render(ConfigRenderer renderer, Map<String, List<Optional<DesiredServer>>> assignments) {
         var out = new StringBuilder(HEADER);
         for (ServiceConfig service : renderer.config().services()) {
@@ -161,8 +164,9 @@ final class ServerStates {
         }
         int state = slot == null ? 0 : slot.operational();
         if (forbidsWarnings) {
-            // HAProxy warns about every saved state other than running or maintenance. A server in
-            // maintenance is put back into service like a new one.
+            // With zero-warning, any saved state other than running or maintenance is fatal,
+            // because HAProxy warns about it. Save a server that is down as in maintenance. The
+            // reconciler later puts it back into service like a new server.
             admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
             state = RUNNING;
         }
@@ -178,8 +182,8 @@ final class ServerStates {
             admin,
             weight,
             configuredWeight,
-            // Save the age only during a slow start. Otherwise, the file would change every
-            // second.
+            // Save the time since the last state change only during a slow start. Saving it all
+            // the time would change the file every second.
             slot != null && slot.isWarmingUp() ? slot.sinceChange() : 0,
             checkStatus,
             // HAProxy derives the check result and the health counter from the state.

@@ -73,7 +73,8 @@ public final class SlotLayout {
         int minimum =
                 service.slots() > 0 ? service.slots() : Math.max(MIN_SLOTS, instanceCount * 2);
         int count = Math.min(MAX_SLOTS, Math.max(minimum, instanceCount));
-        // Do not store a count that was chosen while no instances were known.
+        // Store the count only if there are instances. Otherwise it is computed again when the
+        // first instances appear.
         if (instanceCount > 0) {
             counts.put(service.key(), count);
         }

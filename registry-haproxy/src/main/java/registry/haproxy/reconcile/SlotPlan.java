@@ -28,9 +28,10 @@ import registry.haproxy.runtime.Statistics;
 /**
  * The changes that make the servers of one backend match the desired instances.
  *
- * @param removals the changes that take servers out of load balancing; applied first
- * @param additions the changes that add or update servers; followed by the removals if the backend
- *     would otherwise be left without a usable server
+ * @param removals the changes that take servers out of load balancing. They are applied first. If
+ *     that would leave the backend without a usable server, they may be moved to the end of {@code
+ *     additions} instead.
+ * @param additions the changes that add or update servers
  * @param cleanups the changes that close remaining connections and free slots; applied last
  * @param unplaced the instances for which there is no free slot
  */
@@ -40,8 +41,8 @@ public record SlotPlan(
         List<SlotChange> additions,
         List<SlotChange> cleanups,
         List<DesiredServer> unplaced) {
-    // A slot keeps its address for this long, so that restoring a flapping instance takes one
-    // command instead of four.
+    // A slot that is taken out of service keeps its address for this long, so that restoring a
+    // flapping instance takes one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
     /**
@@ -96,7 +97,10 @@ public record SlotPlan(
         return plans;
     }
 
-    /** Omits the slots that have finished draining, so that they keep their address. */
+    /**
+     * Returns the slots without those that have finished draining. The plan then neither frees nor
+     * reassigns them, which is required for backends whose slots cannot be reused.
+     */
     private static List<Slot> withoutRetired(
             List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {
         Set<Endpoint> desiredEndpoints =
@@ -197,9 +201,9 @@ public record SlotPlan(
                 plan.cleanups.add(SlotChange.shutdown(service.key(), slot));
             }
         }
-        // Prefer unused slots, and then those that have been idle longest, whose instances are
-        // least likely to return. A slot keeps the check status of its previous address, so break
-        // ties in favor of one without a failed check.
+        // Prefer unused slots. Next, prefer the slots that have been idle longest, because their
+        // instances are least likely to return. Break ties in favor of a slot without a failed
+        // check, because a slot keeps the check status of its previous address.
         idle.sort(
                 Comparator.comparingLong((Slot slot) ->
                                 slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange())

@@ -33,7 +33,12 @@ final class StateFiles {
         this.haproxy = haproxy;
     }
 
-    /** Returns the path of the state file for a description of all servers. */
+    /**
+     * Returns the path of a state file.
+     *
+     * @param servers a description of all servers in the file, whose hash becomes the suffix of the
+     *     file name
+     */
     static Path path(HaproxyConfig haproxy, byte[] servers) {
         return Path.of(haproxy.stateFile() + "." + Sha256.hex(servers, 6));
     }

@@ -23,16 +23,17 @@ final class StickTables {
     private static final int RESYNC_FINISHED = 0x03;
 
     /**
-     * The upper bound for a new worker's synchronization. It waits 5 s for an old worker, and then
-     * 5 s for remote peers.
+     * The longest time that a new worker needs to synchronize its stick tables, including a margin.
+     * The worker waits 5 s for an old worker, and then 5 s for remote peers.
      */
     private static final long MAX_RESYNC_SECONDS = 12;
 
     private StickTables() {}
 
     /**
-     * Returns whether a reload would now lose entries. HAProxy 2.6 hands over no table until the
-     * worker has finished its own synchronization, which takes up to 10 s after a start.
+     * Returns whether a reload at this moment would lose stick table entries. In HAProxy 2.6, a
+     * worker hands over its tables only after it has finished its own synchronization. That takes
+     * up to 10 s after the worker starts.
      */
     static boolean wouldLoseEntries(Session worker) throws IOException {
         return PEERS_FLAGS

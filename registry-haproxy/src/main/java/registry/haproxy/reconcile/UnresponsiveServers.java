@@ -12,10 +12,10 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
- * The rule for aborting requests before {@code drain} ends, so that HAProxy can retry them on
- * another server. It requires both a check timeout in HAProxy and a critical status in the
- * registry. A timeout alone may only mean that the instance is busy, and a critical instance that
- * still responds may be finishing its requests.
+ * Detects servers that have stopped responding, and aborts their requests so that HAProxy can retry
+ * them on another server. A server counts as unresponsive only if HAProxy's check has timed out and
+ * the registry reports the instance as critical. A timeout alone may only mean that the instance is
+ * busy. A critical instance that still responds may be finishing its requests.
  */
 final class UnresponsiveServers {
     private UnresponsiveServers() {}
@@ -32,8 +32,9 @@ final class UnresponsiveServers {
     }
 
     /**
-     * Returns the commands that close the connections to unresponsive servers. They are delayed by
-     * {@code timeout connect}, because HAProxy redispatches requests that are still connecting.
+     * Returns the commands that close the connections to unresponsive servers. A server is included
+     * only after it has been down for longer than {@code timeout connect}. By then, HAProxy has
+     * itself redispatched the requests that were still connecting.
      */
     static List<SlotChange> shutdowns(
             ConfigRenderer renderer,

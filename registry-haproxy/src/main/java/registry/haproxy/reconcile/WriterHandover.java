@@ -14,14 +14,17 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.SlotChange;
 
 /**
- * Ensures that HAProxy is never connected to two instances of a {@code single_writer} service.
+ * Replaces the writer of a {@code single_writer} service without letting HAProxy be connected to
+ * two of its instances at the same time.
  *
  * <ol>
  *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the
  *       current worker.
- *   <li>The configuration file is written without a writer ({@link SlotLayout} lists only one that
- *       is in service), so that a reload can neither restore the old writer nor start the new one.
- *   <li>The connections of the old workers are closed.
+ *   <li>The configuration file is written without a writer, because {@link SlotLayout} lists a
+ *       writer only while it is in service. A reload can then neither restore the old writer nor
+ *       start the new one.
+ *   <li>The connections in the old workers are closed. This requires the master socket; without it,
+ *       they stay open.
  *   <li>A later pass finds no connection in any worker and puts the new writer into service.
  * </ol>
  *
@@ -78,7 +81,10 @@ final class WriterHandover {
         return changes;
     }
 
-    /** Returns true if no old worker had a connection left to close. */
+    /**
+     * Closes the backend's connections in all old workers. Returns true if there were none to close
+     * and no reload is in progress.
+     */
     private static boolean closeInOldWorkers(String backend, Session current, MasterCli master)
             throws IOException {
         MasterCli.Processes processes = master.processes();
@@ -94,7 +100,10 @@ final class WriterHandover {
         return done;
     }
 
-    /** Returns the streams of the service that use an instance or have yet to choose one. */
+    /**
+     * Returns the IDs of the service's streams that are connected to an instance or have not been
+     * assigned a server yet.
+     */
     private static List<String> streams(Session worker, String backend) throws IOException {
         // Read the servers first, because Slot.parse detects an error reply. An error reply to
         // "show sess" would look like an empty list.

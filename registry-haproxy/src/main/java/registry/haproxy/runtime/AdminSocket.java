@@ -24,7 +24,8 @@ public final class AdminSocket {
     }
 
     /**
-     * Returns the socket that must be added to the configuration, or empty if it is already there.
+     * Returns the path of the admin-level socket to add to the configuration, or empty if the user
+     * already binds {@code socket} at that level.
      *
      * @param globalLines the user's global directives, with single spaces between words
      */
@@ -51,7 +52,10 @@ public final class AdminSocket {
         }
     }
 
-    /** Resolves links in the directory, such as /var/run. The socket itself may not exist yet. */
+    /**
+     * Resolves symbolic links, such as /var/run, in the socket's parent directory. The full path is
+     * not resolved, because the socket may not exist yet.
+     */
     private static Path resolveLinks(Path socket) {
         Path directory = socket.getParent();
         try {

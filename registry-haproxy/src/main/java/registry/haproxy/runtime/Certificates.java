@@ -30,9 +30,11 @@ public final class Certificates {
 
     /**
      * Returns whether a certificate, CA or CRL file, or a certificate directory, has changed on
-     * disk since the worker started.
+     * disk since the worker started. Only two kinds of paths are checked: the certificates that
+     * {@code show ssl cert} lists, and absolute paths in {@code configText}. A change to a CA or
+     * CRL file that is configured with a relative path is not detected.
      *
-     * @param configText the HAProxy configuration, which is searched for absolute paths
+     * @param configText the HAProxy configuration
      */
     public static boolean haveChanged(String configText, RuntimeApi.Session session)
             throws IOException {
@@ -63,8 +65,8 @@ public final class Certificates {
             Instant time, RuntimeApi.Session session) throws IOException {
         var expiring = new TreeMap<String, Instant>();
         for (String file : session.send("show ssl cert").lines().toList()) {
-            // Skip names that are unsafe in a command, and uncommitted transactions, which start
-            // with an asterisk.
+            // Accept only absolute paths that are safe to use in a command. This also skips
+            // uncommitted transactions, whose names start with an asterisk.
             if (file.matches("/[!-~&&[^;]]*")) {
                 session.send("show ssl cert " + file)
                         .lines()

@@ -29,7 +29,10 @@ public final class ErrorRateTracker {
     /** The samples in the window, oldest first, by backend and server. */
     private final Map<String, Map<String, List<Sample>>> samples = new HashMap<>();
 
-    /** The sum of all backend counters, and when it last changed. */
+    /**
+     * The sum of the request and error counters of all backends at the last sample, or -1 before
+     * the first sample.
+     */
     private long total = -1;
 
     private long totalChangedAt;
@@ -75,8 +78,8 @@ public final class ErrorRateTracker {
             }
             long requests = Statistics.count(row, "stot");
             boolean http = !row.getOrDefault("req_tot", "").isEmpty();
-            // A server error may be hidden by a retry. The backend's responses are what clients
-            // see.
+            // For an HTTP backend, count only the 5xx responses that clients received. A failed
+            // attempt on a server may have been retried successfully.
             long errors =
                     http && name.equals(BACKEND)
                             ? Statistics.count(row, "hrsp_5xx")
@@ -85,7 +88,8 @@ public final class ErrorRateTracker {
             List<Sample> window =
                     samples.computeIfAbsent(row.getOrDefault("pxname", ""), _ -> new HashMap<>())
                             .computeIfAbsent(name, _ -> new ArrayList<>());
-            // Also drop the samples from before a reload, which resets the counters.
+            // Drop the samples that have left the window. Also drop those from before a reload,
+            // because a reload resets the counters.
             window.removeIf(sample ->
                     now - sample.timeNanos() > WINDOW_NANOS || sample.requests() > requests);
             window.add(new Sample(now, requests, responses, errors));
@@ -129,8 +133,8 @@ public final class ErrorRateTracker {
     }
 
     /**
-     * Returns whether several requests arrived more than half a window ago and there has been no
-     * response in the whole window.
+     * Returns whether the server has stopped responding. That is the case if it sent no response in
+     * the whole window, although it received at least three requests more than five seconds ago.
      */
     private static boolean isStuck(List<Sample> window) {
         Sample first = window.getFirst();

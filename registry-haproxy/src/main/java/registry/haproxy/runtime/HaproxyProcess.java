@@ -114,8 +114,8 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Returns the master process that responds on the master socket, if any. One may be left over
-     * from a controller that was killed.
+     * Returns the master process that responds on the master socket, if any. A controller that was
+     * killed may have left HAProxy running.
      */
     private Optional<ProcessHandle> findRunningMaster() {
         try {

@@ -37,9 +37,9 @@ public record MasterCli(Session socket) {
      */
     public record Processes(long pid, int failed, Set<Long> workers, Set<Long> old) {
         /**
-         * Returns whether a reload is replacing the given worker. The master of HAProxy 3.1 and
-         * later responds during a reload and already lists the new worker; older ones do not
-         * respond.
+         * Returns whether a reload is in progress and a new worker is about to replace the given
+         * one. This can be observed only with HAProxy 3.1 and later, whose master already lists the
+         * new worker during a reload. An older master does not respond during a reload.
          */
         public boolean isReplacing(long worker) {
             return workers.stream().anyMatch(pid -> pid != worker);
@@ -96,8 +96,9 @@ public record MasterCli(Session socket) {
     }
 
     /**
-     * Returns the first error from the last configuration load. HAProxy before 2.7 writes it only
-     * to its log, in which case the result refers to that log.
+     * Returns the first error from the last configuration load. HAProxy before 2.7 writes the error
+     * only to its log. If no error is available, returns a message that refers the user to that
+     * log.
      */
     public String loadError() throws IOException {
         return socket.send("show startup-logs")
@@ -109,9 +110,9 @@ public record MasterCli(Session socket) {
     }
 
     /**
-     * Requests a reload without confirming it. HAProxy 2.6 closes the connection instead of
-     * responding, later versions respond when the reload is complete, and a request can be lost.
-     * Only the new worker shows whether the reload happened.
+     * Requests a reload, but does not verify that it happens. HAProxy 2.6 closes the connection
+     * instead of responding, later versions respond when the reload is complete, and a request can
+     * be lost. The caller must check for a new worker to confirm the reload.
      *
      * @throws IOException if the master is unreachable, which is normal while it re-executes itself
      */

@@ -97,7 +97,7 @@ public record Slot(
     }
 
     /**
-     * Returns whether the server is out of maintenance. A server with an enabled agent check always
+     * Returns whether the server is not in maintenance. A server with an enabled agent check always
      * counts as in service, because the agent controls its state.
      */
     public boolean isInService() {
@@ -135,8 +135,8 @@ public record Slot(
     }
 
     /**
-     * Converts this server to a desired server, to preserve HAProxy's state while the service's
-     * instances are unknown.
+     * Converts this server to a desired server with the same address, weight and drain state. The
+     * result is used to leave HAProxy unchanged while the service's instances are unknown.
      */
     public DesiredServer toDesiredServer() {
         return new DesiredServer(endpoint, weight, isDraining(), name);

@@ -50,9 +50,10 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns a change that sets a slot to the address, weight and state of an instance. It has no
-     * commands if the slot already matches. If the server has an agent check, the agent controls
-     * its weight and state unless the instance is draining.
+     * Returns a change that sets a slot to the address, weight and state of an instance. The change
+     * has no commands if the slot already matches. If the server has an agent check, the weight is
+     * left to the agent. The state is also left to the agent, except while the instance is
+     * draining.
      *
      * @param waitsForCheck whether a server that enters service stays down until its check passes
      */
@@ -86,9 +87,10 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns a change that adds a dynamic server. HAProxy does not apply {@code default-server} to
-     * such a server, and never sends it traffic if it is added with {@code enabled}. All options
-     * are therefore explicit, and the server is enabled by separate commands.
+     * Returns a change that adds a dynamic server. All options must be explicit, because HAProxy
+     * does not apply {@code default-server} to dynamic servers. The server is enabled by separate
+     * commands, because HAProxy never sends traffic to a server that is added with the {@code
+     * enabled} option.
      *
      * @param name the server name, without the backend
      * @param options the server options, each preceded by a space
@@ -158,8 +160,9 @@ public record SlotChange(String description, List<Command> commands) {
 
     /**
      * Returns the commands that take a server out of maintenance but leave it down. HAProxy ignores
-     * {@code health down} in maintenance, and marks a server as up when it leaves maintenance.
-     * Passing through the drain state keeps new connections away in between.
+     * {@code health down} in maintenance, and marks a server as up when it leaves maintenance. The
+     * server is therefore first set to the drain state, in which it receives no new connections,
+     * and then marked as down.
      */
     private static List<Command> enterDown(String server) {
         return List.of(set(server, "state drain"), set(server, "health down"));
@@ -205,7 +208,7 @@ public record SlotChange(String description, List<Command> commands) {
 
     /**
      * Returns the commands that set the administrative state. An agent check would override that
-     * state, so it is enabled only while the server is ready.
+     * state, so the agent check is enabled for {@code ready} and disabled for the other states.
      */
     private static List<Command> state(String backend, Slot slot, String state) {
         String server = server(backend, slot);

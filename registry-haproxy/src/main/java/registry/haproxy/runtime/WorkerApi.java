@@ -12,8 +12,9 @@ import registry.api.Session;
 
 /**
  * A runtime API client that connects to the worker's socket and falls back to the master socket.
- * The fallback is needed if the socket file was deleted, which a reload does not repair, or if
- * HAProxy is not yet running the generated configuration. Thread-safe.
+ * The fallback is needed while HAProxy is not yet running the generated configuration. It is also
+ * needed after the socket file has been deleted, because a reload does not recreate the file.
+ * Thread-safe.
  */
 public final class WorkerApi implements RuntimeApi {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerApi.class);

@@ -119,7 +119,10 @@ class DesiredStateTest {
         assertThat(open().instances(service("tags: [blue]"))).isEmpty();
     }
 
-    /** The reconciler may be in the middle of a pass when the configuration is replaced. */
+    /**
+     * A read with an outdated configuration must not discard the cached instances. Such a read
+     * happens when the configuration is replaced in the middle of a reconciliation pass.
+     */
     @Test
     void readWithOutdatedConfigKeepsCachedInstances() {
         DesiredState state = open();
@@ -234,7 +237,10 @@ class DesiredStateTest {
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
-    /** This happens to the former primary of a database. */
+    /**
+     * An instance must be dropped when it stops matching the selectors, as a former database
+     * primary does when it loses its tag.
+     */
     @Test
     void dropsInstanceThatNoLongerMatchesSelectors() {
         DesiredState state = open();
@@ -266,7 +272,10 @@ class DesiredStateTest {
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
-    /** This happens when a node is drained. Other processes may then reuse the ports. */
+    /**
+     * Deregistered instances must be dropped even if most services lose theirs together, as when a
+     * node is drained. Other processes may reuse their ports.
+     */
     @Test
     void dropsInstancesWhenMostServicesAreDeregistered() {
         DesiredState state = open();

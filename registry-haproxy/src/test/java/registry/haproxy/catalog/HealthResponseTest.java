@@ -79,7 +79,10 @@ class HealthResponseTest {
         assertThat(response.skipped()).isEmpty();
     }
 
-    /** For example, the catalog lists the RPC port of Consul servers, not their HTTP port. */
+    /**
+     * The {@code port} setting is needed when a service registers a different port than the one to
+     * proxy. For example, Consul servers register their RPC port, not their HTTP port.
+     */
     @Test
     void configuredPortOverridesRegisteredPort() throws IOException {
         assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0")).instances())

@@ -230,8 +230,9 @@ class ConfigRendererTest {
     }
 
     /**
-     * Red Hat's unit starts HAProxy with a main file and a directory, which here holds the
-     * generated file.
+     * The generated file must be validated together with the other files that HAProxy loads. As
+     * with Red Hat's systemd unit, HAProxy loads a main file and a directory. The generated file is
+     * in that directory.
      */
     @Test
     void validatesTogetherWithOtherConfigFiles() throws IOException {

@@ -81,7 +81,10 @@ class PublishedServicesTest {
                 .containsExactly("A: host name is already used by web:a");
     }
 
-    /** Imported data is not subject to the registry's limits. */
+    /**
+     * An oversized service name can reach the catalog through an import, which does not enforce the
+     * registry's limits.
+     */
     @Test
     void oversizedServiceNameDoesNotBlockOtherServices() {
         assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:shop");
@@ -102,7 +105,10 @@ class PublishedServicesTest {
         assertThat(served.services()).hasSize(5);
     }
 
-    /** Each new connection may require a TLS handshake. */
+    /**
+     * Queries must reuse the connection to the agent, because each new connection may require a TLS
+     * handshake.
+     */
     @Test
     void reusesConnectionToAgent() throws Exception {
         Set<Integer> connections = ConcurrentHashMap.newKeySet();

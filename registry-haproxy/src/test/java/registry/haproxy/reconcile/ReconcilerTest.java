@@ -177,8 +177,8 @@ class ReconcilerTest {
     }
 
     /**
-     * In a user-written section an aborted request would not be retried, and the server may only be
-     * paused.
+     * Connections must stay open in a user-written backend. HAProxy would not retry an aborted
+     * request there, and the server may only be paused.
      */
     @Test
     void closesConnectionsToUnresponsiveServerOnlyInGeneratedBackend() throws IOException {

@@ -75,8 +75,8 @@ class ReloaderTest {
     }
 
     /**
-     * This happens if HAProxy was started with a different file, or sees only a copy in its
-     * container.
+     * A reload never takes effect if HAProxy was started with a different file, or if its container
+     * sees only a copy of the file.
      */
     @Test
     void stopsRetryingWhenHaproxyDoesNotLoadFile() throws IOException {
@@ -86,7 +86,7 @@ class ReloaderTest {
                 .contains("did not load " + directory.resolve("haproxy.cfg"), "-f");
     }
 
-    /** Each failed load briefly keeps clients from connecting. */
+    /** Retries must back off, because each failed load briefly prevents clients from connecting. */
     @Test
     void backsOffAfterFailedLoads() throws IOException {
         failing = true;
@@ -113,7 +113,10 @@ class ReloaderTest {
         assertThat(directory.resolve("haproxy.cfg.good")).hasContent(good);
     }
 
-    /** On Red Hat, for example, nothing creates /run/haproxy. */
+    /**
+     * HAProxy cannot start without the directory of its socket. On Red Hat, for example,
+     * /run/haproxy does not exist by default.
+     */
     @Test
     void rejectsConfigurationWhenSocketDirectoryIsMissing() throws IOException {
         Files.delete(directory.resolve("run"));
@@ -148,7 +151,10 @@ class ReloaderTest {
         assertThat(reloader.reloads()).isEqualTo(1);
     }
 
-    /** The master of HAProxy 3.1 and later lists the new worker while that is still loading. */
+    /**
+     * In HAProxy 3.1 and later, the master lists the new worker while that worker is still loading.
+     * No further reload may start during that time.
+     */
     @Test
     void startsNoReloadWhileAnotherIsRunning() throws IOException {
         listedWorker = 8;

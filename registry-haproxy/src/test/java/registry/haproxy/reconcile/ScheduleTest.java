@@ -29,7 +29,10 @@ class ScheduleTest {
         assertThat(schedule.nanosUntilNextPass()).isZero();
     }
 
-    /** HAProxy cannot respond to other requests while it lists its servers. */
+    /**
+     * Slow polls must be spaced out, because HAProxy cannot respond to other requests while it
+     * lists its servers.
+     */
     @Test
     void pollsLessOftenWhenPollsAreSlow() {
         schedule.scheduleProbe(Duration.ofHours(1));

@@ -185,8 +185,8 @@ class SlotPlanTest {
     }
 
     /**
-     * If the old server is disabled first, a request may find no server. This was measured for 1 of
-     * 900 requests.
+     * The replacement must be enabled first. Otherwise, a request that arrives between the two
+     * commands would find no server.
      */
     @Test
     void disablesLastServerAfterEnablingReplacement() {
@@ -269,8 +269,8 @@ class SlotPlanTest {
     }
 
     /**
-     * From any random state, one plan must leave exactly the placed instances in service, without
-     * reusing a slot that has connections.
+     * Starting from a random state, a single plan must put exactly those instances into service
+     * that it found a slot for. It must not reuse a slot that still has connections.
      */
     @Test
     void convergesFromRandomStateInOnePlan() {
@@ -331,8 +331,8 @@ class SlotPlanTest {
                         .as("seed %d", seed)
                         .isEqualTo(desiredServer.draining());
             }
-            // Unplaced instances may get the slots that this plan frees, so only complete plans
-            // must converge.
+            // Only a plan that placed all instances must converge. Otherwise, the next plan may
+            // put the unplaced instances into the slots that this one frees.
             if (plan.unplaced().isEmpty()) {
                 assertThat(plan(instances, after, connected.toArray(String[]::new)).additions())
                         .as("seed %d", seed)

@@ -80,8 +80,8 @@ class UnixRuntimeApiTest {
     }
 
     /**
-     * A stopped process accepts no connections. Once its backlog is full, a plain connect would
-     * block forever.
+     * Connecting must fail instead of blocking forever when the accept backlog is full. The backlog
+     * fills up when HAProxy is stopped with SIGSTOP.
      */
     @Test
     void failsWhenAcceptBacklogIsFull() throws IOException {

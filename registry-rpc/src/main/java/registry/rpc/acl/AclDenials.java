@@ -47,7 +47,7 @@ public final class AclDenials {
      * Records a missing permission. If the request was allowed anyway, the first occurrence is
      * logged as a warning.
      *
-     * @param prefix whether the permission is required for all names that start with its name
+     * @param prefix whether {@code permission.name()} is a prefix rather than an exact name
      * @param denied whether the request was actually denied
      */
     static void record(String accessor, Permission permission, boolean prefix, boolean denied) {

@@ -12,7 +12,10 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     /** The accessor ID of the anonymous token, which is used for requests without a token. */
     public static final String ANONYMOUS = "00000000-0000-0000-0000-000000000002";
 
-    /** The accessor ID of every unknown secret while the default policy is {@code warn}. */
+    /**
+     * The accessor ID that is reported for any unrecognized token while the default policy is
+     * {@code warn}.
+     */
     public static final String UNKNOWN_ACCESSOR = "unknown token";
 
     /** The authorizer that is used when ACLs are disabled. */
@@ -32,10 +35,10 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * Requires a permission on an object whose name was looked up from the request.
+     * Requires a permission on an object that the request refers to indirectly, for example by ID.
      *
-     * @param requestedName the name or ID in the request. The error message uses it if the caller
-     *     may not read the object's name.
+     * @param requestedName the name or ID in the request. If the caller may not read the object,
+     *     the error message shows this value instead of the object's name.
      * @throws ApiException {@code FORBIDDEN} if the permission is missing
      */
     public void require(Permission permission, String requestedName) {

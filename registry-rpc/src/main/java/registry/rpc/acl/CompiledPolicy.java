@@ -28,8 +28,8 @@ public final class CompiledPolicy {
     private final List<ResourceRules> resources;
 
     /**
-     * The accessor ID under which missing permissions are recorded instead of enforced, or an empty
-     * string if they are enforced.
+     * In warn mode, the accessor ID under which missing permissions are recorded. An empty string
+     * if permissions are enforced.
      */
     private final String warnModeAccessor;
 
@@ -51,8 +51,8 @@ public final class CompiledPolicy {
     /**
      * Compiles a set of rules.
      *
-     * @param allowByDefault whether to allow access that no rule covers, except to the {@code acl}
-     *     resource
+     * @param allowByDefault whether to allow access that no rule covers. The {@code acl} resource
+     *     always requires an explicit rule.
      */
     public static CompiledPolicy of(Collection<Rule> rules, boolean allowByDefault) {
         return new CompiledPolicy(rules, allowByDefault ? AccessLevel.WRITE : AccessLevel.DENY, "");
@@ -128,9 +128,9 @@ public final class CompiledPolicy {
     }
 
     /**
-     * Records a missing permission and returns true if warn mode allows it anyway. Warn mode never
-     * allows ACL management, because a token created now would keep its permissions once
-     * enforcement starts.
+     * In warn mode, records a missing permission and returns true to allow the request anyway.
+     * Returns false outside warn mode, and always for ACL management. Otherwise any caller could
+     * create a token that keeps its permissions after enforcement starts.
      */
     private boolean allowWithWarning(Permission permission, boolean prefix) {
         if (warnModeAccessor.isEmpty() || permission.resource() == Resource.ACL) {
@@ -181,8 +181,8 @@ public final class CompiledPolicy {
         }
 
         /**
-         * Returns the rule with the longest prefix of a name. There is always a rule for the empty
-         * prefix.
+         * Returns the prefix rule with the longest prefix that matches the name. There is always a
+         * match, because every resource has a rule for the empty prefix.
          */
         private Rule longestPrefixRule(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();

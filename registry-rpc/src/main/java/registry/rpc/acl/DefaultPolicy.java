@@ -9,8 +9,8 @@ public enum DefaultPolicy {
     ALLOW,
     DENY,
     /**
-     * Allows everything except ACL management, and records in {@link AclDenials} the requests that
-     * {@link #DENY} would deny.
+     * Allows everything except ACL management. Requests that {@link #DENY} would deny are recorded
+     * in {@link AclDenials}.
      */
     WARN;
 

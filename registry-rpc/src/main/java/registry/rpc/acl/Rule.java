@@ -42,8 +42,8 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
     }
 
     /**
-     * Parses rules like {@link #parse(String)}, but reports unknown names, which Consul ignores, to
-     * {@code onUnknown}.
+     * Parses rules like {@link #parse(String)}, but passes unknown names to {@code onUnknown}
+     * instead of failing. Consul ignores such names.
      */
     static List<Rule> parse(String text, Consumer<String> onUnknown) {
         var reader = new Reader(onUnknown);

@@ -1,6 +1,6 @@
 /**
- * ACL rules and their evaluation, which servers and client agents both perform. The server module
- * stores tokens, policies and roles.
+ * ACL rules and their evaluation. Both servers and client agents evaluate rules. Tokens, policies
+ * and roles are stored by the server module.
  */
 @NullMarked
 package registry.rpc.acl;

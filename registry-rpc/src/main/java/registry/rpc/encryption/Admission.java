@@ -49,10 +49,14 @@ public record Admission(
         NOT_USED,
         NO_CERTIFICATE,
         /**
-         * A certificate from the configured CA that is not valid for this datacenter's server name.
+         * A certificate that is signed by the configured CA but is not valid for this datacenter's
+         * server name.
          */
         CLIENT_CERTIFICATE,
-        /** A certificate from the configured CA that is valid for this datacenter's server name. */
+        /**
+         * A certificate that is signed by the configured CA and is valid for this datacenter's
+         * server name.
+         */
         SERVER_CERTIFICATE
     }
 
@@ -63,7 +67,7 @@ public record Admission(
      */
     public record Credentials(boolean key, Tls tls) {}
 
-    /** Returns the policy of an agent that does not verify certificates. */
+    /** Returns the admission policy for an agent that does not verify certificates. */
     public static Admission of(Keyring keyring) {
         return new Admission(keyring.isRequired(), false, false, false);
     }
@@ -103,7 +107,10 @@ public record Admission(
         return plain.compareTo(overTls) > 0 ? plain : overTls;
     }
 
-    /** Returns the effective protection of a port as {@code key=value} fields for the log. */
+    /**
+     * Returns the role that each kind of credential obtains on a port, as {@code key=value} fields
+     * for the log.
+     */
     public String describe(Port port) {
         return "unauthenticated=%s gossip_key_only=%s client_certificate_only=%s"
                 .formatted(

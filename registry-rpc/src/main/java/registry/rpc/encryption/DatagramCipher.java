@@ -13,9 +13,9 @@ import registry.common.util.LruMap;
 
 /**
  * Encryption for individual datagrams. Each process has a random sender ID, and derives its
- * encryption key from that ID and the gossip key. Datagrams have sequence numbers that a receiver
- * accepts only once per sender, so a recorded heartbeat cannot be replayed to keep a dead member
- * alive.
+ * encryption key from that ID and the gossip key. Each datagram has a sequence number, and a
+ * receiver accepts each number only once per sender. An attacker therefore cannot replay a recorded
+ * heartbeat to keep a dead member alive.
  *
  * <pre>
  * header      "RGU1", sender ID (16 bytes), key ID (8), sequence number (8); authenticated

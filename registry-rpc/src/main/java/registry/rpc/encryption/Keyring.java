@@ -31,8 +31,8 @@ public final class Keyring {
     private volatile List<GossipKey> keys;
 
     /**
-     * Whether the keyring file contains only the configured key, and this node has not yet joined
-     * other members with it.
+     * Whether the keyring file is provisional. A provisional file contains only the configured key,
+     * and this node has not yet used that key to join other members.
      */
     private volatile boolean provisional;
 
@@ -105,8 +105,8 @@ public final class Keyring {
     }
 
     /**
-     * Returns a fingerprint of the keys, so that the provisional marker does not apply to a file
-     * that has since been edited.
+     * Returns a fingerprint of the keys. It is stored in the provisional marker file, so that the
+     * marker no longer applies if the keyring file is edited.
      */
     private static byte[] fingerprint(List<GossipKey> keys) {
         return Json.write(keys.stream().map(GossipKey::id).toList());
@@ -117,15 +117,18 @@ public final class Keyring {
         return Files.exists(marker) && Arrays.equals(Files.readAllBytes(marker), fingerprint(keys));
     }
 
-    /** Returns whether {@link #confirm} still has to be called. */
+    /** Returns whether the keyring file is still provisional; see {@link #confirm}. */
     public boolean isProvisional() {
         return provisional;
     }
 
     /**
-     * Records that this node has joined other members with its key. Until this is called or the
-     * keys are changed, the keyring file is provisional: a different configured key replaces it at
-     * the next start. Blocks on disk I/O.
+     * Records that this node has used its key to join other members, which shows that the key is
+     * correct. Blocks on disk I/O.
+     *
+     * <p>The keyring file is <em>provisional</em> until this method is called or the keys are
+     * changed. If the configuration has a different key at the next start, that key replaces a
+     * provisional file.
      */
     public synchronized void confirm() throws IOException {
         if (provisional && file != null) {

@@ -7,8 +7,8 @@ import java.util.Deque;
 import java.util.regex.Matcher;
 
 /**
- * A compiler for untrusted regular expressions. RE2/J matches in linear time, but two kinds of
- * expression must never reach its compiler, so a scan rejects them first:
+ * A compiler for untrusted regular expressions. RE2/J matches in linear time, but its compiler is
+ * unsafe for two kinds of expression. This class scans for them and rejects them first:
  *
  * <ol>
  *   <li>Nested repetitions multiply the size of the compiled program without limit.
@@ -45,10 +45,16 @@ public final class BoundedRegex {
     /** The estimated number of instructions of the innermost open group. */
     private long size;
 
-    /** The size of the expression that a repetition at this position would apply to. */
+    /**
+     * The size of the most recent operand, in instructions. A repetition operator at the current
+     * position would apply to this operand.
+     */
     private long operandSize;
 
-    /** The size of each enclosing group, counted up to the start of its open subgroup. */
+    /**
+     * The size that each enclosing group had reached when its nested group was opened, innermost
+     * first.
+     */
     private final Deque<Long> enclosingSizes = new ArrayDeque<>();
 
     private boolean foldsCase;
@@ -141,8 +147,9 @@ public final class BoundedRegex {
     }
 
     /**
-     * Reads a literal character. The result is exact only above U+01FF, which is enough to detect
-     * the characters that cannot be case-folded.
+     * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes
+     * are returned as 0. This is sufficient because they cannot encode the characters that RE2/J
+     * fails to case-fold.
      */
     private int nextCharacter() {
         if (accept(HEX_ESCAPE)) {

@@ -55,7 +55,7 @@ public final class Filter {
     private Filter() {}
 
     /**
-     * Compiles a filter. An empty filter matches every record. The predicate throws {@link
+     * Compiles a filter. An empty filter matches every record. The returned predicate throws {@link
      * ApiException} once its evaluations have taken more than two seconds in total.
      *
      * @throws ApiException if the filter is invalid or selects a field that the records do not have
@@ -148,7 +148,8 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match on the value that the first {@code depth} elements of the selector lead to.
+     * Compiles a match on the value that is selected by the first {@code depth} elements of the
+     * selector.
      */
     private static Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
             throws FilterParser.FilterSyntaxException {
@@ -188,8 +189,9 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match on a map's keys or, if the selector continues, on the value of the selected
-     * key.
+     * Compiles a match on a map. If the selector ends at the map, the match applies to its keys.
+     * Otherwise the next element of the selector is a key, and the match applies to that key's
+     * value.
      */
     private static Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
             throws FilterParser.FilterSyntaxException {

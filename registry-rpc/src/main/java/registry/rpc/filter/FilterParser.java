@@ -52,8 +52,8 @@ final class FilterParser {
     private static final Pattern WHITESPACE = Pattern.compile("[ \\t\\r\\n]*");
 
     /**
-     * The tokens that can follow a selector. If one of them follows {@code not}, then {@code not}
-     * is a field name.
+     * The tokens that can follow a selector. They are used to tell the keyword {@code not} from a
+     * field named {@code not}.
      */
     private static final Set<String> AFTER_SELECTOR =
             Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");

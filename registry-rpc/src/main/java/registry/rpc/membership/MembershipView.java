@@ -15,18 +15,15 @@ public interface MembershipView {
      */
     String REJECTED_SERVICE_PREFIX = "refused:";
 
-    /**
-     * The prefix of the metadata keys whose values are warnings for operators about a member's
-     * host.
-     */
+    /** The prefix of the metadata keys that carry operator warnings about a member's host. */
     String WARNING = "warning:";
 
     /** The warning that a server publishes while a write to its disk is stalled. */
     String DISK_STALLED = WARNING + "disk_stalled";
 
     /**
-     * The metadata key that marks a failed member whose host is still reachable, meaning that only
-     * its agent has stopped.
+     * The metadata key that marks a failed member whose agent has stopped but whose host is still
+     * reachable.
      */
     String AGENT_STOPPED = "ended";
 
@@ -82,7 +79,7 @@ public interface MembershipView {
 
     /** The result of {@link #probe}. */
     enum ProbeResult {
-        /** The node's own agent responded, and does not belong to another cluster. */
+        /** The node's agent responded and does not belong to another cluster. */
         RUNNING,
 
         /** The host is up, but its agent is stopped, starting or leaving. */
@@ -107,14 +104,17 @@ public interface MembershipView {
     }
 
     /**
-     * Returns the IDs of the nodes at this agent's join addresses, which are configured or were
-     * given to {@code registry join}.
+     * Returns the IDs of the nodes at this agent's join addresses. Join addresses come from the
+     * configuration or from {@code registry join}.
      */
     default Set<String> joinTargets() {
         return Set.of();
     }
 
-    /** Returns the older agent that has this node's name or ID, if such an agent has responded. */
+    /**
+     * Returns the agent that was already using this node's name or ID, or empty if no such agent
+     * has responded.
+     */
     default Optional<Peer> conflictingMember() {
         return Optional.empty();
     }

@@ -5,12 +5,13 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * The identity that a server reports on the RPC port. Unlike a gossip record, which any member can
- * forge, it comes from a peer that was admitted as a server.
+ * The identity that a server reports on the RPC port. It is more trustworthy than a gossip record,
+ * which any member can forge, because it comes from a peer that was admitted as a server.
  *
  * @param address the server's advertised RPC address as {@code ip:port}
  * @param facts the metadata that the server also publishes in gossip
- * @param predecessors the clusters that this server's cluster replaced through {@code peers.json}
+ * @param predecessors the clusters that this server's cluster replaced through recovery with {@code
+ *     peers.json}
  * @param hasLeader whether the server knows a leader of its cluster
  * @param raftPeers the Raft IDs of the voters and learners that the server knows
  */
@@ -33,7 +34,10 @@ public record ServerIdentity(
         return facts.getOrDefault(MembershipView.RAFT_ID, "");
     }
 
-    /** Returns this server's claim that its cluster replaces the given one, if it makes one. */
+    /**
+     * Returns the entry of {@code predecessors} for the given cluster. Returns empty if this server
+     * does not report that its cluster has replaced that cluster.
+     */
     public Optional<Predecessor> claimOn(String clusterId) {
         return predecessors.stream()
                 .filter(predecessor -> predecessor.clusterId().equals(clusterId))
@@ -41,10 +45,17 @@ public record ServerIdentity(
     }
 
     /**
-     * Returns whether this server's state shows that a recovery ran on a copy of a disk. This
-     * server must belong to the cluster that is claimed to be replaced. The claim is disproved if
-     * this server has the recovered server's Raft ID, or if it knows a leader and that Raft ID is
-     * not among its peers.
+     * Returns whether this server's state proves that a recovery with {@code peers.json} ran on a
+     * copy of a disk, and so did not replace this server's cluster. Call this only on a server of
+     * the cluster that {@code claim} names. Either of these conditions is proof:
+     *
+     * <ul>
+     *   <li>This server has the same Raft ID as the recovered server, so the original is still
+     *       running.
+     *   <li>This server knows a leader, and the recovered server's Raft ID is not among its peers.
+     * </ul>
+     *
+     * @param claim the cluster that the recovered server reports having replaced
      */
     public boolean disproves(Predecessor claim) {
         return raftId().equals(claim.raftId()) || hasLeader && !raftPeers.contains(claim.raftId());

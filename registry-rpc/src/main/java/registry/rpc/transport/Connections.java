@@ -103,8 +103,8 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Returns whether a peer's handshake is addressed to this node or to any node. For a
-     * cluster-scoped protocol, the cluster ID must match as well.
+     * Returns whether a peer's handshake is addressed to this node. A handshake without a receiver
+     * ID matches every node. For a cluster-scoped protocol, the cluster ID must match as well.
      */
     boolean isForLocalNode(PeerHandshake handshake, Protocol protocol) {
         return matchesLocalCluster(handshake.cluster(), protocol)
@@ -184,8 +184,8 @@ final class Connections implements AutoCloseable {
             }
         }
         open.add(connection);
-        // The key may have been removed during the handshake. The check follows the registration,
-        // so that a concurrent removal cannot be missed.
+        // The key may have been removed during the handshake. Check this after adding the
+        // connection to the set, so that a concurrent removal cannot be missed.
         if (isRevoked(connection)) {
             open.remove(connection);
             onePerPeer.remove(peer, connection);
@@ -249,8 +249,9 @@ final class Connections implements AutoCloseable {
     /**
      * Sends pings and enforces timeouts.
      *
-     * @param scheduledNanos the time for which this call was scheduled. A long delay means that
-     *     this process was paused, which does not count against the peers.
+     * @param scheduledNanos the time for which this call was scheduled. If the call is more than a
+     *     second late, this process is assumed to have been paused, and the read timeouts are
+     *     restarted.
      */
     void tick(long scheduledNanos, long now) {
         for (PeerConnection connection : open) {

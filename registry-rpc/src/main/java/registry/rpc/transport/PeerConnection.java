@@ -91,8 +91,8 @@ public final class PeerConnection {
         private byte[] body = ByteArrays.NONE;
 
         /**
-         * The memory quota held by this request, or null if the request is small and few others are
-         * active.
+         * The memory quota held by this request, or null if it holds none. A small request needs no
+         * quota while the connection's other active requests use little memory.
          */
         private ClientQuota.@Nullable Permit permit;
 
@@ -148,7 +148,8 @@ public final class PeerConnection {
 
         /**
          * Sends the reply without blocking. If the send queue is full, the connection is closed, so
-         * that the peer does not wait for a reply that was dropped.
+         * that the peer does not wait for a dropped reply. A reply that exceeds the frame size
+         * limit is replaced by a rejection.
          */
         public void reply(byte[] response) {
             if (response.length > protocol.maxFrameBytes() - HEADER_BYTES) {
@@ -505,9 +506,10 @@ public final class PeerConnection {
     }
 
     /**
-     * Fails calls that have timed out, and sends a ping if one is due. Unless the connection is
-     * idle, also closes it if no frame has arrived for {@code readTimeoutNanos}. Called by the
-     * timer thread of {@link Connections}.
+     * Fails calls that have timed out, and sends a ping if one is due. Closes the connection if it
+     * is not idle and no frame has arrived for {@code readTimeoutNanos}. A connection is idle if it
+     * expects no response and its protocol is not server-only. Called by the timer thread of {@link
+     * Connections}.
      */
     void tick(long now, long readTimeoutNanos) {
         pending.forEach((id, call) -> {
@@ -533,8 +535,8 @@ public final class PeerConnection {
     }
 
     /**
-     * Returns whether this connection is open, has received a frame after {@code since}, and is to
-     * a different host than {@code other}.
+     * Returns whether this connection is open and active on a different host than {@code other}. It
+     * is active if a frame has arrived after the {@code System.nanoTime} value {@code since}.
      */
     boolean isActiveOnOtherHost(Socket other, long since) {
         return isOpen() && lastRead - since > 0 && !host().equals(host(other));

@@ -20,8 +20,8 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
 /**
- * A dialer that maintains one connection to a peer. Until it is closed, it reconnects with
- * exponential backoff and jitter whenever the connection is lost.
+ * A dialer that maintains one connection to a peer. Whenever the connection is lost, the dialer
+ * reconnects with exponential backoff and jitter. It stops when {@code close} is called.
  */
 public final class PeerDialer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
@@ -29,8 +29,9 @@ public final class PeerDialer implements AutoCloseable {
     private static final long MIN_RECONNECT_DELAY_MILLIS = 20;
 
     /**
-     * The initial handshake timeout. It doubles after each failure, so that an overloaded peer is
-     * not burdened with handshakes that never complete.
+     * The initial handshake timeout. The timeout doubles after each failure, up to a maximum.
+     * Otherwise an overloaded peer would keep spending time on handshakes that time out before they
+     * complete.
      */
     private static final long INITIAL_HANDSHAKE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 

@@ -36,7 +36,10 @@ record PeerStream(
     private static final int READ_BUFFER_BYTES = 16 << 10;
     private static final int CHANNEL_BINDING_BYTES = 32;
 
-    /** One side of the key handshake. Returns null if the peer does not attempt the handshake. */
+    /**
+     * One side of the gossip key handshake. The result is null if the connection does not use that
+     * handshake.
+     */
     private interface KeyHandshake {
         @Nullable Session run(Handshake.Context context, InputStream in, OutputStream out)
                 throws IOException;
@@ -104,7 +107,10 @@ record PeerStream(
                 : new PeerStream(socket, null, session.key(), session.in(), session.out());
     }
 
-    /** Runs the key handshake inside TLS, where it only authenticates. TLS does the encryption. */
+    /**
+     * Runs the gossip key handshake inside a TLS session. The key is used only for authentication,
+     * because TLS already encrypts the connection.
+     */
     private static PeerStream overTls(Socket socket, SSLSocket tls, KeyHandshake handshake)
             throws IOException {
         InputStream in = buffered(tls);

@@ -10,8 +10,8 @@ import registry.rpc.encryption.Admission.Role;
  * @param self the local ID: a Raft ID, node ID or datacenter name, depending on the protocol
  * @param handler receives the peer's requests
  * @param maxFrameBytes the maximum frame size; receiving a larger frame closes the connection
- * @param maxQueueBytes the size limit of the send queue, which also applies to the incoming
- *     requests in progress
+ * @param maxQueueBytes the size limit of the send queue. The same limit applies to the total size
+ *     of the incoming requests in progress.
  * @param threads creates the reader and writer threads. Raft uses platform threads, and the far
  *     more numerous agent connections use virtual threads.
  * @param requiredRole the lowest role that an incoming peer must have

@@ -29,9 +29,14 @@ import registry.rpc.encryption.Keyring;
  * The TCP transport of the RPC port, which accepts incoming connections and dials outgoing ones.
  * Each connection starts with a {@link PeerHandshake} that selects the {@link Protocol}.
  *
- * <p>An incoming connection is rejected if the peer lacks the required role, belongs to another
- * cluster while the protocol is cluster-scoped, takes more than 12 seconds for the handshake, or
- * appears to use a copy of a connected server's data directory.
+ * <p>An incoming connection is rejected in these cases:
+ *
+ * <ul>
+ *   <li>The peer lacks the role that the protocol requires.
+ *   <li>The protocol is cluster-scoped, and the peer belongs to another cluster.
+ *   <li>The handshake takes more than 12 seconds.
+ *   <li>The peer appears to use a copy of the data directory of a connected server.
+ * </ul>
  */
 public final class Transport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Transport.class);

@@ -14,14 +14,18 @@ import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.Admission.Tls;
 import registry.rpc.transport.TransportTls;
 
-/** Checks the admission decision for every combination of settings against a written table. */
+/**
+ * Checks the admission decision for every combination of settings against a table of expected
+ * roles.
+ */
 class AdmissionTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
     /**
-     * The roles on the RPC port. The columns are: key required, verify_incoming, allow_tls and
-     * verify_server_hostname ("*" matches both values), then the role of a peer with nothing, with
-     * only the key, with only a client certificate and with only a server certificate.
+     * The expected roles on the RPC port. The first four columns are settings: key required,
+     * verify_incoming, allow_tls and verify_server_hostname ("*" matches both values). The last
+     * four are the roles of a peer with no credentials, only the key, only a client certificate,
+     * and only a server certificate.
      */
     private static final List<String> RPC_TABLE =
             List.of(

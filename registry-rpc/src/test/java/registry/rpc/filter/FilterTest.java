@@ -113,7 +113,10 @@ class FilterTest {
         }
     }
 
-    /** RE2/J loops forever when it compiles these expressions. */
+    /**
+     * These expressions must be rejected before compilation, because RE2/J would loop forever on
+     * them.
+     */
     @Test
     @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void rejectsCaseInsensitiveMatchOfUnfoldableCharacters() {
@@ -131,7 +134,10 @@ class FilterTest {
         }
     }
 
-    /** Dapr lists every application that it resolves in a single filter. */
+    /**
+     * Filters with thousands of terms must work, because Dapr lists every application that it
+     * resolves in a single filter.
+     */
     @Test
     void evaluatesFilterWithThousandsOfTerms() {
         Predicate<NodeService> any =

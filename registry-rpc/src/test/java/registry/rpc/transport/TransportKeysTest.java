@@ -206,7 +206,8 @@ class TransportKeysTest {
     }
 
     /**
-     * Port scanners disconnect during the handshake, as do agents whose handshake has timed out.
+     * An early disconnect must not be reported as a rejection. It is normal for port scanners and
+     * for agents whose handshake has timed out.
      */
     @Test
     void closeBeforeHandshakeIsNotReportedAsRejection() throws Exception {

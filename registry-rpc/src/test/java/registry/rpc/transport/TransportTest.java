@@ -141,7 +141,7 @@ class TransportTest {
                 .hasCauseInstanceOf(TimeoutException.class);
     }
 
-    /** Raft uses timeouts of this length. */
+    /** Short timeouts must be enforced promptly, because Raft depends on them. */
     @Test
     void enforcesShortTimeoutPromptly() {
         PeerConnection peerConnection = awaitConnection(dial("server"));
@@ -343,7 +343,10 @@ class TransportTest {
         return socket;
     }
 
-    /** Without the quota, 16 frames that lacked their last byte were enough to crash a server. */
+    /**
+     * Partial requests must count toward the memory quota. Otherwise a few large frames that never
+     * complete could exhaust the server's heap.
+     */
     @Test
     void evictsConnectionsThatHoldMemoryWithPartialRequests() throws Exception {
         listenWithSizeLimit();
@@ -459,8 +462,8 @@ class TransportTest {
     }
 
     /**
-     * A closed port stays bound while a thread is still blocked in {@code accept}. Without waiting
-     * for that thread, rebinding failed in 1 of 300 attempts, and in 1 of 12 on a busy host.
+     * Closing the transport must wait for the accept thread, because the port stays bound while a
+     * thread is blocked in {@code accept}.
      */
     @Test
     void portIsReusableImmediatelyAfterClose() throws Exception {
@@ -538,7 +541,10 @@ class TransportTest {
                 .until(peer::connection, peerConnection -> peerConnection != null);
     }
 
-    /** A server whose disk was copied and started on another host could otherwise vote twice. */
+    /**
+     * A peer with a copy of a connected server's disk must be rejected. Otherwise the same Raft ID
+     * could vote twice in one term.
+     */
     @Test
     void rejectsClonedPeerWhileOriginalIsActive() throws Exception {
         Protocol one =

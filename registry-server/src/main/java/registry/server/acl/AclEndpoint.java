@@ -55,7 +55,7 @@ public record AclEndpoint(
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
     /**
-     * The internal route with which agents resolve a request's token to a {@link
+     * The internal route that agents call to resolve a request's token to a {@link
      * registry.rpc.acl.ResolvedToken}.
      */
     public static final ServerRoute<AclEndpoint> GRANT =
@@ -67,7 +67,8 @@ public record AclEndpoint(
 
     /**
      * The internal route that returns the tokens, policies and roles for replication to another
-     * datacenter. They are omitted if the ACL index equals the parameter {@code known}.
+     * datacenter. If the parameter {@code known} equals the current ACL index, the caller is up to
+     * date and the lists are empty.
      */
     public static final ServerRoute<AclEndpoint> REPLICATION_SOURCE =
             read("ACL.Source", WRITE, AclEndpoint::source, "known");
@@ -262,8 +263,9 @@ public record AclEndpoint(
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
         AclOp.Bootstrap op = AclRequestParser.bootstrap(request, resetFile);
-        // This route needs no token, so a rejected request must not reach the Raft log. A retry of
-        // the successful bootstrap is let through, because the log has its result.
+        // This route needs no token, so reject the request here to keep it out of the Raft log.
+        // Skip the check for a retry that has a stored result, because the retry must receive that
+        // result.
         if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
             op.requireAllowed(state);
         }
@@ -286,8 +288,8 @@ public record AclEndpoint(
     }
 
     /**
-     * Confirms that replication may continue although the primary datacenter is now a different
-     * cluster.
+     * Records the operator's confirmation that replication may continue after the primary
+     * datacenter has been recreated, restored or bootstrapped again.
      */
     ApiResponse acceptPrimary(State state, Authorizer caller, ServerRequest request) {
         caller.require(WRITE);
@@ -442,8 +444,8 @@ public record AclEndpoint(
     }
 
     /**
-     * Returns the permission checks that failed on this server, including those that only caused a
-     * warning.
+     * Returns the permission checks that failed on this server. This includes checks that the
+     * {@code warn} default policy allowed with a warning.
      */
     private static ReadPlan denials() {
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());

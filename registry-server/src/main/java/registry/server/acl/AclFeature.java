@@ -25,9 +25,7 @@ import registry.server.state.StateStore;
 public final class AclFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(AclFeature.class);
 
-    /**
-     * The holder of the server's replicator, which is null unless this is a secondary datacenter.
-     */
+    /** The holder of the server's replicator. Only servers in a secondary datacenter have one. */
     private static final class Replication {
         volatile @Nullable AclReplicator replicator;
     }

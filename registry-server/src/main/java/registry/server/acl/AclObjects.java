@@ -22,7 +22,7 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Helpers for what tokens, policies and roles have in common: a content hash, Raft indexes, and
+ * Helpers for the fields that tokens, policies and roles share: a content hash, Raft indexes, and
  * links to policies and roles. Stored links contain only the ID, because names can change.
  * Responses contain both the ID and the current name.
  */
@@ -47,8 +47,8 @@ public final class AclObjects {
         }
 
         /**
-         * Returns the object with the ID, or with the name if the ID is empty, or null if none
-         * exists.
+         * Looks up an object by ID, or by name if {@code id} is empty. Returns null if there is no
+         * such object.
          */
         @Nullable R find(StateView state, String id, String objectName) {
             return id.isEmpty()
@@ -63,7 +63,8 @@ public final class AclObjects {
         }
 
         /**
-         * Resolves links by ID or name to distinct links by ID.
+         * Converts links that specify an ID or a name into links that contain only the ID, and
+         * removes duplicates.
          *
          * @throws ApiException if a linked object does not exist
          */

@@ -57,8 +57,8 @@ public sealed interface AclOp<T> extends Op<T> {
     /**
      * A command that creates the first management token and returns it.
      *
-     * @param reset the index from the bootstrap reset file, which must equal the index of the last
-     *     bootstrap, or 0 if there is no such file
+     * @param reset the index in the bootstrap reset file, or 0 if there is no such file. A nonzero
+     *     value must equal the index of the last bootstrap.
      */
     record Bootstrap(AclToken token, long reset) implements AclOp<String> {
         /** Throws an {@link ApiException} if the state does not allow this bootstrap. */
@@ -205,12 +205,12 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * A command that stores replicas of the primary datacenter's objects, without validating their
-     * links, and deletes obsolete replicas.
+     * A command that stores replicas of the primary datacenter's objects and deletes obsolete
+     * replicas. It does not validate the links of the objects.
      *
      * @param cluster the identity of the source cluster; see {@link AclReplicationPayload#cluster}
-     * @param gone the {@link ReplicatedAclTable#REPLICAS} keys of the replicas to delete; objects
-     *     that have become local are kept
+     * @param gone the {@link ReplicatedAclTable#REPLICAS} keys of the replicas to delete. A replica
+     *     that has been modified in this datacenter counts as local and is kept.
      */
     record Copy(
             String cluster,
@@ -267,8 +267,8 @@ public sealed interface AclOp<T> extends Op<T> {
     /**
      * Deletes an object if it exists.
      *
-     * @param linkingTables the tables whose rows may link to the object, and whose indexes must
-     *     advance
+     * @param linkingTables the tables whose rows may link to the object. Their indexes are advanced
+     *     too.
      */
     private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linkingTables) {
         if (tx.get(def, id) != null) {

@@ -32,7 +32,10 @@ import registry.server.state.StateStore;
 public final class AclReplicator implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(AclReplicator.class);
 
-    /** The wait time of the blocking query, which bounds the reported lag while nothing changes. */
+    /**
+     * The wait time of the blocking query to the primary datacenter. While no ACLs change, the
+     * reported replication lag grows to about this value.
+     */
     private static final Duration QUERY_WAIT_TIME = Duration.ofSeconds(15);
 
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
@@ -78,8 +81,8 @@ public final class AclReplicator implements AutoCloseable {
     private String acceptedCluster = "";
 
     /**
-     * The local ACL index at the last full comparison, or -1 to force one. Confined to {@link
-     * #thread}.
+     * The local ACL index at the last full comparison with the primary datacenter, or -1 to force a
+     * new comparison. Confined to {@link #thread}.
      */
     private long lastComparedIndex = -1;
 
@@ -131,8 +134,9 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Runs one replication round. Blocks until the primary's ACLs change or the query times out,
-     * unless a full comparison is due, and then applies the differences.
+     * Runs one replication round, which fetches the primary's ACLs and applies the differences. If
+     * a full comparison is due, the ACLs are fetched immediately. Otherwise, this method blocks
+     * until they change or the query times out.
      */
     void replicateOnce() throws InterruptedException {
         if (primary.secret().get().isEmpty()) {
@@ -202,8 +206,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private synchronized void recordFailure(String message) {
-        // Log an error only when it repeats, because the primary may not be discovered until
-        // shortly after startup.
+        // Log an error only when it occurs twice in a row. A single failure is normal at startup,
+        // before the primary has been discovered.
         if (message.equals(error) && !message.equals(lastLoggedError)) {
             lastLoggedError = message;
             log.warn(
@@ -217,8 +221,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Returns the time of the last successful round, or the time at which this server became the
-     * leader if there was none.
+     * Returns the time of the last successful round. If no round has succeeded, returns the time at
+     * which this server became the leader.
      */
     @GuardedBy("this")
     private Instant lagStart() {
@@ -247,8 +251,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Returns a finding if this server is the leader and replication has been failing for at least
-     * a minute, or else an empty list.
+     * Returns a problem for the health summary if this server is the leader and replication has
+     * been failing for at least a minute. Otherwise returns an empty list.
      */
     public synchronized List<Finding> findings() {
         if (error.isEmpty()
@@ -263,8 +267,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Accepts the cluster that most recently responded as the primary, even if the existing
-     * replicas came from another cluster.
+     * Allows replication from the cluster that most recently responded as the primary datacenter,
+     * even if the existing replicas came from another cluster.
      */
     synchronized void acceptPrimary() {
         acceptedCluster = observedCluster;

@@ -31,10 +31,10 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The parser of requests that create, update or delete tokens, policies and roles. These requests
- * are parsed in two steps, so that the endpoint can check permissions in between: a method decodes
- * the request, and the supplier that it returns validates the request and builds the command.
- * Source: Consul 1.9.8
+ * The parser of requests that create, update or delete tokens, policies and roles. Parsing has two
+ * steps, so that the endpoint can check permissions in between. First, a parser method decodes the
+ * request and returns a supplier. Second, the supplier validates the request and builds the
+ * command. Source: Consul 1.9.8
  */
 public final class AclRequestParser {
     private static final String RESERVED_ID_PREFIX = "00000000-0000-0000-0000-0000000000";

@@ -114,7 +114,9 @@ public final class AclTables {
     }
 
     /**
-     * Returns the digest of the token that a node is bound to, or null if the node is not bound.
+     * Returns the digest of the agent token that a node is bound to, or null if the node is not
+     * bound. A bound node rejects the self-generated tokens of other agents; see {@code
+     * NodeTokenBinder}.
      */
     public static @Nullable String boundTo(StateView state, String node) {
         NodeToken bound = state.get(NODES, Keys.fold(node));
@@ -246,7 +248,9 @@ public final class AclTables {
         tx.bumpIndex(TokenResolver.SCOPE);
     }
 
-    /** Records that a management token exists, so that a bootstrap requires the reset file. */
+    /**
+     * Records that a management token exists. From then on, a bootstrap requires the reset file.
+     */
     public static void markBootstrapped(Tx tx) {
         if (tx.index(BOOTSTRAP) == 0) {
             tx.bumpIndex(BOOTSTRAP);

@@ -28,8 +28,8 @@ public final class NodeTokenBinder {
     private final MembershipView members;
 
     /**
-     * The mismatched tokens that have been logged. Bounded, because a member can announce any
-     * number of digests.
+     * The mismatched tokens that have already been logged. The cache is bounded, because a member
+     * can announce any number of digests.
      */
     private final BoundedCache<NodeToken, Boolean> logged = new BoundedCache<>(1 << 20);
 

@@ -87,7 +87,10 @@ public final class ReplicatedAclTable {
 
     /** The changes that bring the replicas in line with the primary datacenter. */
     static final class Difference {
-        /** The limit per command, which keeps a command far below the maximum Raft entry size. */
+        /**
+         * The maximum number of tokens per command. It keeps a command far below the maximum Raft
+         * entry size.
+         */
         private static final int MAX_TOKENS_PER_COMMAND = 5_000;
 
         private final StateView local;
@@ -135,9 +138,10 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Returns whether an object must be replicated, and records a conflict if it cannot be. An
-         * object that links to a conflicting object is skipped too, because the missing policy may
-         * contain deny rules.
+         * Returns whether an object is out of date in this datacenter and can be replicated. If it
+         * conflicts with a local object, records the conflict and returns false. An object that
+         * links to a skipped object is also skipped, because the missing policy may contain deny
+         * rules.
          *
          * @param name the value in the table's first secondary index: the name, or the digest of a
          *     token's secret
@@ -181,8 +185,9 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Returns whether the ID is that of the anonymous token and that token has no grants. Every
-         * datacenter creates it, so it conflicts only after it has been modified.
+         * Returns whether {@code id} identifies the anonymous token and the local anonymous token
+         * has no grants or roles. Every datacenter creates its own anonymous token, so the local
+         * one counts as a conflict only after it has been modified.
          */
         private boolean isUnmodifiedAnonymousToken(String id) {
             return id.equals(Authorizer.ANONYMOUS)

@@ -25,7 +25,7 @@ import registry.server.state.State;
  * thread-safe.
  */
 public final class StateTokenResolver implements TokenResolver {
-    /** The name of the gossip fact in which a member announces the digest of its node token. */
+    /** The gossip metadata key under which a member announces the digest of its node token. */
     public static final String NODE_FACT = "node_token";
 
     private static final int MAX_CACHE_SIZE = 10_000;
@@ -48,10 +48,10 @@ public final class StateTokenResolver implements TokenResolver {
             Map<ResolvedToken, CompiledPolicy> rules) {}
 
     /**
-     * A gossip member that announces the digest of a secret.
+     * A gossip member's claim to a node token, made by announcing the digest of the token's secret.
      *
-     * @param isTrusted whether the claim may grant permissions, which requires that gossip
-     *     authenticates members or that the member is this server
+     * @param isTrusted whether the claim may grant permissions. This is true if gossip
+     *     authenticates members, or if the member is this server.
      */
     public record Claim(String node, String nodeId, boolean isTrusted) {}
 
@@ -99,10 +99,11 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns the rules and expiration time of the token with the given secret.
+     * Returns the rules and expiration time of the token with the given secret. Under the default
+     * policy {@code warn}, an unknown or expired token resolves to a token without rules.
      *
-     * @throws ApiException of kind {@code FORBIDDEN} if the token is unknown or expired, unless the
-     *     default policy is {@code warn}
+     * @throws ApiException of kind {@code FORBIDDEN} if the token is unknown or expired under any
+     *     other default policy
      */
     ResolvedToken grant(State state, String secret) {
         AclToken token = token(state, secret);
@@ -131,8 +132,9 @@ public final class StateTokenResolver implements TokenResolver {
 
     /**
      * Returns the token that an agent has generated for its node, or the anonymous token if no
-     * claim is valid. Digests are public, so other members can announce the same digest. All claims
-     * are considered, so that a copied digest cannot displace the node that holds the secret.
+     * member has a valid claim to it. Digests are public, so another member can announce the same
+     * digest. Every member that announces it is therefore considered, so a copied digest cannot
+     * displace the node that holds the secret.
      */
     private AclToken nodeToken(State state, List<Claim> claims, String digest) {
         List<AclGrants.NodeIdentity> identities =
@@ -143,8 +145,9 @@ public final class StateTokenResolver implements TokenResolver {
         if (identities.isEmpty()) {
             return AclTables.anonymous(state);
         }
-        // A node identity has a read rule for all services, which would override the default
-        // policy "allow" and prevent the node from registering services.
+        // Under the default policy "allow", do not grant the node identity. Its read rule for all
+        // services would override the default policy and prevent the node from registering
+        // services.
         var grants =
                 defaultPolicy == DefaultPolicy.ALLOW
                         ? AclGrants.NONE
@@ -152,7 +155,11 @@ public final class StateTokenResolver implements TokenResolver {
         return AclTables.newToken("node " + identities.getFirst().nodeName(), "", "", grants, "");
     }
 
-    /** Returns whether the node is bound to this secret, is new, or has the claimant's node ID. */
+    /**
+     * Returns whether a member may act for the node that it names. If the node is bound to a token,
+     * the digest must match. Otherwise, the node must either be absent from the catalog or have the
+     * member's node ID.
+     */
     private static boolean ownsNode(State state, Claim claim, String digest) {
         String bound = AclTables.boundTo(state, claim.node());
         if (bound != null) {
@@ -178,8 +185,9 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns the token's policies that apply in this datacenter: its direct policies, those of its
-     * roles, and the synthetic policies of identities and templates, which have no ID.
+     * Returns the token's policies that apply in this datacenter. These are its direct policies,
+     * the policies of its roles, and synthetic policies for identities and templates. Synthetic
+     * policies have no ID.
      */
     List<AclPolicy> policies(State state, AclToken token) {
         var policies = new ArrayList<AclPolicy>();

@@ -6,9 +6,10 @@ import org.jspecify.annotations.Nullable;
 import registry.server.state.Deterministic;
 
 /**
- * A trusted issuer of JWTs, whose holders can log in to obtain an ACL token.
+ * An auth method, which defines a trusted JWT issuer. A client with a JWT from that issuer can log
+ * in to obtain an ACL token.
  *
- * @param name unique regardless of case
+ * @param name the name, which is unique regardless of case
  * @param type always {@link #JWT}
  * @param maxTokenTtl the lifetime of the tokens that logins create, or null if they do not expire
  * @param tokenLocality {@code local}, {@code global}, or empty for local

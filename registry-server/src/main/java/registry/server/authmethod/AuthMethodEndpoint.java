@@ -24,8 +24,8 @@ import registry.server.state.State;
 import registry.server.state.TableDef;
 
 /**
- * The routes of auth methods, binding rules, login and logout. As in Consul, auth methods and
- * binding rules belong to one datacenter and are not replicated.
+ * The endpoints for auth methods, binding rules, login and logout. As in Consul, auth methods and
+ * binding rules belong to one datacenter and are not replicated to other datacenters.
  */
 final class AuthMethodEndpoint {
     private static final Permission READ = Permission.read(Resource.ACL, "");

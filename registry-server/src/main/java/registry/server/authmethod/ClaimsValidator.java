@@ -27,7 +27,10 @@ final class ClaimsValidator {
         validatePeriod(config, claims, now.getEpochSecond());
     }
 
-    /** A JWT with an audience is meant for another service unless the auth method binds it. */
+    /**
+     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}, or both lists are
+     * empty. A JWT with any other audience was issued for another service.
+     */
     private static void validateAudience(List<String> bound, JsonNode claim) {
         List<JsonNode> audiences =
                 (claim.isArray() ? claim.valueStream() : Stream.of(claim))
@@ -42,7 +45,10 @@ final class ClaimsValidator {
         }
     }
 
-    /** Uses floating point, because dates may have fractions and must not overflow. */
+    /**
+     * Rejects a JWT that has expired or is not valid yet. The calculation uses floating point,
+     * because JWT dates may be fractional or large enough to overflow an integer.
+     */
     private static void validatePeriod(JwtConfig config, JsonNode claims, double now) {
         double issued = date(claims, "iat");
         double notBefore = date(claims, "nbf");

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The mapped claims of a verified JWT, as selectors see them. A claim that the JWT lacks has no
- * entry.
+ * The mapped claims of a verified JWT, against which the selectors of binding rules are evaluated.
+ * Claims that are missing from the JWT have no entry.
  */
 record Identity(
         @JsonProperty("value") Map<String, String> values,

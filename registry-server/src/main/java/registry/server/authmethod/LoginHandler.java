@@ -68,8 +68,8 @@ final class LoginHandler {
         // Fetching keys can take seconds, during which the binding rules may have changed.
         State current = server.store().current();
         AuthMethodOp.Login op = command(current, method, jwt, description);
-        // Skip the limit check for the retry of an applied login. That login may have reached the
-        // limit itself, and its retry must still receive the stored result.
+        // Skip the limit check when retrying a login that was already applied. Its token may have
+        // used the last slot, and the retry must still receive the stored result.
         if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(current, id)).isEmpty()) {
             op.requireAllowed(current);
         }

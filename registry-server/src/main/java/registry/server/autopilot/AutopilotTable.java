@@ -31,8 +31,8 @@ public final class AutopilotTable {
     public enum Verb {
         SET,
         /**
-         * A write that succeeds only if the given index equals the row's {@code ModifyIndex}, or is
-         * 0 and the row does not exist.
+         * A check-and-set write. It succeeds only if the given index equals the row's {@code
+         * ModifyIndex}. If the row does not exist, the index must be 0.
          */
         CAS
     }

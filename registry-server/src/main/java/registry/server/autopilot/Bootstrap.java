@@ -61,8 +61,8 @@ final class Bootstrap {
      * Returns this server's next bootstrap step. Has no side effects other than generating an ID.
      *
      * @param others the other servers that are alive according to gossip
-     * @param mayBootstrapAlone whether the search for an existing cluster is over; used only if
-     *     {@code bootstrap_expect} is 1
+     * @param mayBootstrapAlone whether this server has finished looking for an existing cluster.
+     *     Used only if {@code bootstrap_expect} is 1.
      * @param newId generates the ID of a new cluster
      */
     static Step next(

@@ -96,12 +96,12 @@ public final class ClusterConsensus implements Consensus {
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
-     * Starts the search for a cluster. Raft is started before this constructor returns if the
-     * server already belongs to a cluster or can bootstrap alone.
+     * Starts the search for a cluster. If the server already belongs to a cluster or can bootstrap
+     * alone, Raft is started before this constructor returns.
      *
      * @param transport the transport on which Raft is served; the caller opens its port
-     * @param hasJoinAddresses whether join addresses are configured, in which case a server with
-     *     {@code bootstrap_expect} 1 first looks for an existing cluster
+     * @param hasJoinAddresses whether join addresses are configured. If they are, a server with
+     *     {@code bootstrap_expect} 1 looks for an existing cluster before it bootstraps.
      * @throws IOException if the data on disk is unusable; the message describes the problem and
      *     the remedy
      */
@@ -220,7 +220,8 @@ public final class ClusterConsensus implements Consensus {
                 log.warn("disk write is stalled: data_dir={}", config.dataDir());
             }
         }
-        // A change in gossip makes the other servers poll, so the identity has to be set first.
+        // Update the identity before publishing, because a gossip change makes the other servers
+        // request this server's identity.
         identity = identity(facts);
         if (!facts.equals(published)) {
             members.publish(facts);
@@ -241,8 +242,9 @@ public final class ClusterConsensus implements Consensus {
             if (member.server()
                     && member.state() == State.ALIVE
                     && !member.id().equals(config.nodeId())) {
-                // A server that advertises a cluster in gossip but does not respond can only delay
-                // the bootstrap. The rest of its metadata is ignored.
+                // If a server does not respond on the RPC port, use only the cluster ID from its
+                // gossip metadata. Unverified metadata can then delay the bootstrap, but cannot
+                // affect its outcome.
                 responding.stream()
                         .filter(server -> server.nodeId().equals(member.id()))
                         .findFirst()
@@ -284,8 +286,9 @@ public final class ClusterConsensus implements Consensus {
                             .noneMatch(server ->
                                     server.hasLeader()
                                             && server.clusterId().equals(join.clusterId())) ->
-                    // Wait for a leader, because the cluster's servers may be in the process of
-                    // being replaced by empty ones.
+                    // Join only a cluster that has a leader. A cluster without one may be about to
+                    // disappear, because its servers are being replaced by servers with empty data
+                    // directories.
                     logBootstrapStatus(
                             "waiting for a leader of cluster %s to respond on the RPC port"
                                     .formatted(join.clusterId()),
@@ -304,8 +307,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns the cluster of the live members at the join addresses, so that other clusters in
-     * gossip do not prevent this server from joining. Returns empty if those members do not
+     * Returns the ID of the cluster that the live members at the join addresses advertise. The
+     * caller uses it to ignore other clusters in gossip. Returns empty if those members do not
      * advertise exactly one cluster, or if this server has cast a bootstrap vote.
      */
     private Optional<String> clusterAtJoinAddresses() {
@@ -326,7 +329,7 @@ public final class ClusterConsensus implements Consensus {
     /**
      * Returns whether this server should stop looking for a cluster and bootstrap alone. If several
      * servers with {@code bootstrap_expect} 1 are looking, only the one with the lowest Raft ID
-     * does so.
+     * bootstraps.
      */
     private boolean isDiscoveryOver(List<ServerMetadata> others) {
         boolean isFirst =
@@ -385,8 +388,9 @@ public final class ClusterConsensus implements Consensus {
             voters.resetLeaderState();
             return false;
         }
-        // Make no changes while a recovery claim is pending. Removing the recovered server from
-        // the voters would make a valid claim appear false.
+        // Do not change the membership while another cluster's claim to replace this one is
+        // undecided (see Succession). If the recovered server were removed from the voters, a
+        // valid claim would appear to be false.
         return !node.isReadyLeader() || !succession.hasPendingClaim() && voters.reconcile(node);
     }
 
@@ -410,8 +414,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Copies the list of predecessors from another server of this cluster if that server's list is
-     * longer. This happens when this server joined after the recovery.
+     * Copies the list of replaced clusters from another server of this cluster if that server's
+     * list is longer. A server that joined after a {@code peers.json} recovery obtains the list
+     * this way.
      */
     private void learnPredecessors() {
         for (ServerIdentity server : responding()) {
@@ -467,7 +472,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Logs an error and returns true if a cluster requires more than this server's feature level.
+     * Returns whether a cluster requires a higher feature level than this server supports, and logs
+     * an error if it does.
      */
     private boolean reportIfTooOld(String clusterId) {
         int required =

@@ -23,12 +23,12 @@ import registry.server.raft.Consensus.Peer;
 import registry.server.raft.RaftStorage;
 
 /**
- * A mapping from Raft IDs to nodes and addresses.
+ * A mapping from Raft IDs to nodes and addresses. This class is thread-safe.
  *
- * <p>Addresses from gossip are not trusted until they are verified. A server's address and metadata
- * are those that it last reported on the RPC port. If it has not responded since this process
- * started, the address stored on disk is used. Gossip supplies the membership state, and the names
- * of servers that have never responded. This class is thread-safe.
+ * <p>Addresses from gossip are not trusted. A server is <em>verified</em> once it has reported its
+ * identity on the RPC port, and the address and metadata from its latest report are used. For a
+ * server that has not responded since this process started, the address stored on disk is used.
+ * Gossip supplies the membership state, and the names of servers that have never responded.
  */
 final class ServerDirectory {
     private final ServerConfig config;
@@ -40,8 +40,8 @@ final class ServerDirectory {
     private final Map<String, ServerIdentity> verified = new ConcurrentHashMap<>();
 
     /**
-     * The gossip member for each Raft ID. Verified servers and stored peers remain here after
-     * gossip has removed them.
+     * The gossip member for each Raft ID. An entry is kept after the member disappears from gossip
+     * if the server is verified or has a stored address.
      */
     private final Map<String, MembershipView.Peer> gossipMembers = new ConcurrentHashMap<>();
 
@@ -75,8 +75,8 @@ final class ServerDirectory {
         Set<String> addresses =
                 new HashSet<>(ServerIdentityPoller.proposedAddresses(members).keySet());
         storedAddresses.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
-        // Also poll a server that has this node's name or ID, because it is not in the member
-        // list. It may be the original from which this server's disk was copied.
+        // Also poll a server whose name or ID conflicts with this node's. Such a server is not in
+        // the member list, but it may be the original from which this server's disk was copied.
         members.conflictingMember()
                 .filter(MembershipView.Peer::server)
                 .ifPresent(rival ->
@@ -139,9 +139,9 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the servers in gossip that have a Raft ID. A member that claims the Raft ID of
-     * another verified server is omitted, and the metadata of a verified server replaces that from
-     * gossip.
+     * Returns the servers in gossip that have a Raft ID. A member is omitted if its Raft ID belongs
+     * to a different, verified server. For a verified server, the metadata reported on the RPC port
+     * is used instead of the gossip metadata.
      */
     List<VoterChangePlanner.Candidate> candidates() {
         changed = false;
@@ -187,7 +187,10 @@ final class ServerDirectory {
                 facts);
     }
 
-    /** Prefers the live member, because a renamed server stays listed under its old name. */
+    /**
+     * Chooses between two members with the same Raft ID, preferring the live one. Duplicates occur
+     * because a renamed server stays listed under its old name.
+     */
     private static MembershipView.Peer preferAlive(
             MembershipView.Peer known, MembershipView.Peer update) {
         return known.state() == State.ALIVE
@@ -226,8 +229,9 @@ final class ServerDirectory {
 
     /**
      * Stores the addresses of the Raft peers for the next start. Call this periodically. The
-     * addresses are written after every change, and once per process to restore a lost row backup.
-     * The write runs in the background, so a stalled disk does not block the caller.
+     * addresses are written whenever they change. They are also written once after startup, in case
+     * their row backup was lost. The write runs in the background, so a stalled disk does not block
+     * the caller.
      */
     synchronized void saveAddresses(List<Peer> peers) {
         SortedMap<String, InetSocketAddress> found = new TreeMap<>();
@@ -239,8 +243,8 @@ final class ServerDirectory {
                 found.put(peer.id(), socketAddress);
             }
         }
-        // A stored empty list means that this is the only server, so do not store one merely
-        // because the addresses are unknown.
+        // An empty list on disk means that this is the only server. Do not store an empty list if
+        // other servers exist but their addresses are unknown.
         boolean isKnown =
                 !found.isEmpty()
                         || peers.stream().map(Peer::id).toList().equals(List.of(storage.raftId()));
@@ -265,7 +269,10 @@ final class ServerDirectory {
         }
     }
 
-    /** Returns the node that has a Raft ID. An unknown node is identified by the Raft ID alone. */
+    /**
+     * Returns the node ID, name and address for a Raft ID. If the node is unknown, the result has
+     * the Raft ID in place of the node ID.
+     */
     Peer resolve(String raftId) {
         return resolve(new Peer(raftId, "", "", true, true));
     }

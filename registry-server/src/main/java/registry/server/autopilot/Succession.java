@@ -21,15 +21,15 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
 /**
  * Decides whether this server's cluster has been replaced by a recovery with {@code peers.json}.
  *
- * <p>A recovered server claims that its new cluster replaces the old one. The claim is evaluated as
- * follows:
+ * <p>A recovered server starts a new cluster and announces that this cluster replaces the old one.
+ * The announcement is called a <em>claim</em>. A claim is false if the recovery ran on a copy of a
+ * disk, and the old cluster is still in use. The old cluster evaluates a claim as follows:
  *
  * <ol>
- *   <li>If a server of this cluster {@linkplain ServerIdentity#disproves disproves} the claim after
- *       it was first seen, the recovery ran on a copy of a disk. The claiming cluster is then
- *       ignored permanently.
- *   <li>If the claim comes from the address that the recovered server had in this cluster, the
- *       original cannot still be running there, and the claim is accepted immediately.
+ *   <li>If one of its servers {@linkplain ServerIdentity#disproves disproves} the claim after the
+ *       claim was first seen, the new cluster is ignored permanently.
+ *   <li>If the claim comes from the address that the recovered server had in the old cluster, it is
+ *       accepted immediately. The original server cannot still be running at that address.
  *   <li>Otherwise the claim is accepted if it is not disproved within {@link #CLAIM_TIMEOUT}.
  * </ol>
  *
@@ -48,20 +48,24 @@ final class Succession {
 
     private final Set<String> copies;
 
-    /** The {@link System#nanoTime} at which each claiming cluster was first seen. */
+    /**
+     * The {@link System#nanoTime} at which each claim was first seen, by the ID of the cluster that
+     * makes it.
+     */
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     /**
      * Creates an instance with no pending claims.
      *
-     * @param copies the result of {@link #copies} that was stored before the last restart
+     * @param copies the cluster IDs that {@link #copies} returned before the last restart
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);
     }
 
     /**
-     * Returns the IDs of the clusters that are a copy of this one, or of which this one is a copy.
+     * Returns the IDs of the clusters that are related to this one through a copied disk. Either
+     * cluster may be the copy.
      */
     Set<String> copies() {
         return Set.copyOf(copies);
@@ -72,7 +76,9 @@ final class Succession {
         return !copies.containsAll(firstSeen.keySet());
     }
 
-    /** Returns the predecessors that a server of this cluster still claims to replace. */
+    /**
+     * Returns the given predecessors without those for which this cluster has withdrawn its claim.
+     */
     List<Predecessor> claims(List<Predecessor> predecessors) {
         return predecessors.stream()
                 .filter(predecessor -> !copies.contains(predecessor.clusterId()))
@@ -112,8 +118,8 @@ final class Succession {
     }
 
     /**
-     * Withdraws this cluster's claim if the other server is the original whose disk was copied for
-     * the recovery.
+     * Withdraws this cluster's claim if the other server has the same Raft ID as the recovered
+     * server. The other server is then the original, and the recovery ran on a copy of its disk.
      */
     private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
         if (self.claimOn(other.clusterId())

@@ -23,10 +23,11 @@ import registry.server.raft.MemberChange;
  * <ol>
  *   <li>A learner that is leaving or is no longer alive in gossip is removed.
  *   <li>A voter that has left is removed.
- *   <li>A dead voter is removed if the number of voters is even, because the removal does not
- *       reduce the failure tolerance, or if it has been dead for {@code deadServerDelay}. At least
- *       three voters, and at least {@code min_quorum}, always remain. Otherwise a dead voter stays
- *       until it is replaced, because it may return and be needed for a quorum.
+ *   <li>A dead voter is removed after {@code deadServerDelay}. If the number of voters is even, it
+ *       is removed without that delay, because the removal does not reduce the failure tolerance.
+ *       This rule never leaves fewer than three voters, or fewer than {@code min_quorum}. A dead
+ *       voter that cannot be removed stays until it is replaced, because it may return and be
+ *       needed for a quorum.
  *   <li>A new server is added as a learner, so that it can catch up without delaying commits.
  *   <li>A server that has returned with a wiped disk replaces its previous Raft ID as soon as it
  *       has caught up.
@@ -35,16 +36,17 @@ import registry.server.raft.MemberChange;
  *       unresponsive but may yet recover.
  * </ol>
  *
- * <p>A voter is <em>dead</em> if gossip does not report it as alive and it has not responded to the
- * leader for 10 seconds or the server stabilization time, whichever is longer. No voter counts as
- * dead if {@code cleanup_dead_servers} is disabled. Rules 2, 3 and 5 remove a voter only if the
- * remaining responsive voters form a quorum.
+ * <p>A voter is <em>dead</em> if it is not alive in gossip and has stopped responding to the
+ * leader. It must have been unresponsive for 10 seconds or the server stabilization time, whichever
+ * is longer. No voter counts as dead if {@code cleanup_dead_servers} is disabled. Rules 2, 3 and 5
+ * remove a voter only if the remaining responsive voters form a quorum.
  *
  * @param self the leader's Raft ID
  * @param aliveVoters the voters that respond to the leader
  * @param leavers the servers that have notified the leader that they are leaving
  * @param sinceLastContact the time since each voter last responded to this leader
- * @param ready the responsive learners that have caught up, with the time since they first did so
+ * @param ready the responsive learners that have caught up, each with the time since it first
+ *     caught up
  * @param deadServerDelay the time without contact after which a dead voter is removed even without
  *     a replacement
  */
@@ -95,7 +97,10 @@ record VoterChangePlanner(
                     || state != State.ALIVE
                             && state != State.FAILED
                             && !aliveVoters.contains(raftId)) {
-                leaving.add(raftId); // Gossip alone never removes a responsive voter.
+                leaving.add(
+                        raftId); // A voter that still responds to the leader is not removed just
+                                 // because gossip reports that it has
+                // left.
             } else if (state == State.ALIVE) {
                 alive.add(raftId);
             }
@@ -151,9 +156,9 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns the changes that promote a learner and then remove a dead voter, if there is one and
-     * {@code min_quorum} allows it. The promotion comes first, so that the failure tolerance does
-     * not drop between the two changes.
+     * Returns the changes that promote a learner. If there is a dead voter and {@code min_quorum}
+     * allows its removal, a second change removes it. The promotion comes first, so that the
+     * failure tolerance does not drop between the two changes.
      */
     private List<MemberChange> promote(String learner, List<String> dead) {
         List<MemberChange> changes = new ArrayList<>();
@@ -171,9 +176,9 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns whether a voter has become unresponsive too recently to count as dead. Promotions
-     * wait in that case, because adding a voter next to a dead one enlarges the quorum, and the
-     * next failure could cause an outage.
+     * Returns whether a voter is unresponsive, but not yet for long enough to count as dead.
+     * Promotions wait in that case. Adding a voter without removing the failed one would enlarge
+     * the quorum, and the next failure could cause an outage.
      */
     private boolean hasRecentlyUnresponsiveVoter() {
         return autopilot.cleanupDeadServers()
@@ -207,7 +212,8 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns the voter that represented the same node before its disk was wiped, if there is one.
+     * Returns the Raft ID that the candidate's node had before its disk was wiped, if that ID is
+     * still a voter.
      */
     private Optional<String> findPreviousRaftId(
             Candidate candidate, Set<String> alive, BiPredicate<String, String> belongsToNode) {

@@ -31,8 +31,8 @@ import registry.server.state.FeatureLevels;
 
 /**
  * The component that applies the decisions of {@link VoterChangePlanner} on the leader. It also
- * transfers leadership when an operator requests it, before this server leaves, and when the
- * leader's disk is stalled or its RPC port is unreachable.
+ * transfers leadership on an operator's request, before this server leaves, when this server's disk
+ * is stalled, and when its RPC port is unreachable.
  */
 final class VoterManager {
     private static final long WAIT_TIMEOUT_SECONDS = 5;
@@ -43,14 +43,14 @@ final class VoterManager {
     static final String UNREACHABLE_VOTERS_KEY = "unreached";
 
     /**
-     * The time without an incoming connection from any voter after which the leader transfers
+     * How long the leader may have no incoming connection from any voter before it transfers
      * leadership.
      */
     private static final long UNREACHABLE_TIMEOUT_SECONDS = 10;
 
     /**
-     * The minimum interval between leadership transfers due to unreachability, because a transfer
-     * may not fix the problem.
+     * The minimum interval between leadership transfers that are caused by an unreachable RPC port.
+     * A transfer may not fix the problem, so it must not be repeated too often.
      */
     private static final long TRANSFER_COOLDOWN_SECONDS = 300;
 
@@ -77,8 +77,8 @@ final class VoterManager {
     private final Map<String, Long> readySince = new HashMap<>();
 
     /**
-     * The earliest {@link System#nanoTime} for a leadership transfer due to unreachability. Used
-     * only by the {@code cluster} thread.
+     * The earliest {@link System#nanoTime} at which an unreachable RPC port may cause a leadership
+     * transfer. Used only by the {@code cluster} thread.
      */
     private long earliestTransferNanos = System.nanoTime();
 
@@ -147,8 +147,9 @@ final class VoterManager {
      * Transfers leadership if this server's disk is stalled. The followers can commit without the
      * leader's disk, but only until the leader's write queue is full.
      *
-     * <p>This server cannot vote while its disk is stalled, so the voters with a working disk must
-     * form a quorum. Otherwise this server remains the leader and continues to serve reads.
+     * <p>This server cannot vote while its disk is stalled. Leadership is therefore transferred
+     * only if the other voters with a working disk form a quorum. If they do not, this server
+     * remains the leader and continues to serve reads.
      *
      * @return whether a transfer has started
      */
@@ -204,8 +205,8 @@ final class VoterManager {
 
     private boolean changeMembers(JraftNode node) {
         long now = System.nanoTime();
-        // A learner that fails in gossip is removed from the configuration, so the remaining
-        // learners have been alive since they caught up.
+        // Forget servers that are no longer learners. A learner that fails in gossip is removed
+        // from the configuration, so its stabilization time starts over when it returns.
         readySince.keySet().retainAll(ids(node, false));
         Map<String, Duration> readyFor = new HashMap<>();
         for (String learner : node.members().readyLearners()) {
@@ -232,8 +233,8 @@ final class VoterManager {
     }
 
     /**
-     * Returns the candidates for the planner, omitting new servers that are known only from gossip
-     * and non-voters whose feature level is too low.
+     * Returns the candidates for the planner. Omits new servers that have not responded on the RPC
+     * port yet. Also omits learners and new servers whose feature level is too low.
      */
     private List<VoterChangePlanner.Candidate> candidates(
             JraftNode node, VoterChangePlanner planner) {
@@ -323,8 +324,8 @@ final class VoterManager {
 
     /**
      * Returns whether another server has become the leader. Checking {@code isLeader} is not
-     * enough: during a transfer it returns false while this server still reports itself as the
-     * leader.
+     * enough: during a transfer it already returns false, although {@code leaderId} still returns
+     * this server's ID.
      */
     private boolean isOtherServerLeader(JraftNode node) {
         String leader = node.members().leaderId();

@@ -22,9 +22,9 @@ public final class CatalogPermissions {
     private CatalogPermissions() {}
 
     /**
-     * Authorizes a registration. It needs {@code node:write} for a new or changed node and for node
-     * checks, and {@code service:write} for an instance and its checks, under both the current and
-     * the new service name.
+     * Authorizes a registration. A new or changed node and its node checks require {@code
+     * node:write}, as does a registration without a service or checks. An instance and its checks
+     * require {@code service:write} on both the current and the new service name.
      */
     static void register(State state, Authorizer caller, CatalogRegistration registration) {
         Node node = CatalogTable.node(state, registration.node());
@@ -61,8 +61,8 @@ public final class CatalogPermissions {
     }
 
     /**
-     * Authorizes writing a node. If another node has the same ID, the write removes that node, so
-     * it needs {@code node:write} on that node too.
+     * Authorizes writing a node. If another node has the same ID, the write removes the other node,
+     * so the caller needs {@code node:write} on both.
      */
     public static void putNode(State state, Authorizer caller, String id, String name) {
         requireNodeWrite(state, caller, name);
@@ -91,8 +91,8 @@ public final class CatalogPermissions {
     /**
      * Authorizes writing a check, and replacing any existing check with the same ID.
      *
-     * @param newServiceName the name of the check's service if the same request registers that
-     *     service, or else null
+     * @param newServiceName the name of the check's service, or null if the same request does not
+     *     also register that service
      */
     public static void putCheck(
             State state,
@@ -166,7 +166,7 @@ public final class CatalogPermissions {
 
     /**
      * Authorizes a deregistration. {@code node:write} is sufficient for everything on the node, so
-     * that an agent can remove services whose tokens it does not have.
+     * an agent can remove a service without having the service's token.
      */
     public static void deregister(State state, Authorizer caller, CatalogDeregistration target) {
         String serviceId = target.serviceId();

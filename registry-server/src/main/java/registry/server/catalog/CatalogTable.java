@@ -93,7 +93,10 @@ public final class CatalogTable {
                 .orElse(null);
     }
 
-    /** Returns the only node whose ID starts with the prefix, ignoring case, or else null. */
+    /**
+     * Returns the node whose ID starts with the prefix, ignoring case. Returns null if no node or
+     * more than one node matches.
+     */
     static @Nullable Node nodeByIdPrefix(StateView state, String prefix) {
         List<Node> matches =
                 state.table(NODES).rows().values().stream()

@@ -12,9 +12,9 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/coordinate} endpoints, which respond like a Consul cluster that has not measured
- * any network coordinate yet. Coordinates are never measured, but monitoring tools such as Netdata
- * and Datadog discard all their other data if these requests fail.
+ * The {@code /v1/coordinate} endpoints. Network coordinates are not implemented, so the responses
+ * match those of a Consul cluster that has not measured any yet. The endpoints exist because
+ * monitoring tools such as Netdata and Datadog discard all their other data if these requests fail.
  */
 public record CoordinateEndpoint() {
     /** An index key that no command changes, so blocking queries wait until their timeout. */

@@ -17,8 +17,8 @@ import registry.server.state.Tx;
 @Deterministic
 public final class HealthHistoryTable {
     /**
-     * The limit per check, so that a flapping check does not evict the history of the others.
-     * Agents keep the same number.
+     * The maximum number of changes kept per check, so that a flapping check does not evict the
+     * history of other checks. Agents apply the same limit.
      */
     static final int MAX_PER_CHECK = 100;
 
@@ -45,9 +45,9 @@ public final class HealthHistoryTable {
     private HealthHistoryTable() {}
 
     /**
-     * Records the status change of a check that was written, if there is one. A new check is
-     * recorded only if it is serfHealth (a node joined), or if it is not passing and gives a
-     * reason.
+     * Records a change if a write has changed the status of a check. A new check is recorded in two
+     * cases only: it is serfHealth, which means that a node has joined; or it is not passing and
+     * has output (or notes, for a maintenance check).
      *
      * @param before the previous version of the check, or null if it is new
      */
@@ -65,8 +65,8 @@ public final class HealthHistoryTable {
     }
 
     /**
-     * Records the removal of a check. It is not called for checks that are removed together with
-     * their service or node, except for serfHealth.
+     * Records the removal of a check. When a whole service or node is removed, this method is
+     * called only for the node's serfHealth check.
      */
     static void recordCheckRemoval(Tx tx, HealthCheck check) {
         add(tx, tx.wallClock(), check, check.status(), "", "");

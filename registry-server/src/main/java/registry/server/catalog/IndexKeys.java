@@ -16,8 +16,8 @@ public final class IndexKeys {
     public static final String HISTORY = "health-history";
 
     /**
-     * The key of the last index at which any service lost its last instance. Services without
-     * instances report this index.
+     * The key that stores the most recent index at which any service lost its last instance.
+     * Queries for a service without instances report this index.
      */
     public static final String EXTINCTION = "extinction";
 
@@ -33,10 +33,10 @@ public final class IndexKeys {
     }
 
     /**
-     * Returns the key of the index at which a check of an instance last stopped failing, because it
-     * passed or was removed.
+     * Returns the key that stores the most recent index at which one of an instance's checks
+     * stopped failing. A check stops failing when it passes or is removed.
      *
-     * @param serviceId empty for the checks of the node itself
+     * @param serviceId the instance's ID, or empty for the checks of the node itself
      */
     static String recovered(String node, String serviceId) {
         return "recovered/" + Keys.join(Keys.fold(node), Keys.fold(serviceId)) + Keys.END;

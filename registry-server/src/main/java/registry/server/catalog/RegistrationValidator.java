@@ -101,9 +101,9 @@ public record RegistrationValidator(
     }
 
     /**
-     * Returns the reported time, or null if it is before 1970 or far in the future. The leader's
-     * time is then stored instead. An agent with a wrong clock must still be able to report
-     * results.
+     * Returns the time that the agent reported, or null if it is missing, before 1970, or more than
+     * a day in the future. For null, the leader's time is stored. An implausible time is not an
+     * error, because an agent with a wrong clock must still be able to report results.
      */
     private static @Nullable Instant plausible(@Nullable Instant since) {
         return since == null

@@ -6,7 +6,8 @@ import registry.rpc.acl.DefaultPolicy;
  * The ACL configuration of a server.
  *
  * @param initialManagement the secret of the initial management token, or "" for none
- * @param trustsMembers whether gossip authenticates members, so that each may act for its own node
+ * @param trustsMembers whether gossip members are authenticated. If so, each member may act on
+ *     behalf of its own node.
  * @param keyListPolicy whether reading all keys under a prefix requires {@code key:list}
  */
 public record AclConfig(

@@ -7,11 +7,11 @@ import registry.server.state.ResultType;
 import registry.server.state.Tx;
 
 /**
- * The envelope of a command that is applied only once, however often its write is retried. Its
- * result is the command's result, or the {@link registry.api.ApiException} that rejected the
- * command. The rejection is not thrown, because that would discard its stored outcome.
+ * A wrapper that applies a command at most once, even if the write is retried. The result is either
+ * the command's result or the {@link registry.api.ApiException} that rejected the command. A
+ * rejection is returned instead of thrown, because throwing would roll back the stored outcome.
  *
- * @param part the position of the command among the commands of its write
+ * @param part the position of this command within its write, which may consist of several commands
  */
 public record DedupOp<R>(RequestId id, int part, Op<R> op, ResultType<R> resultType)
         implements Op<Object> {

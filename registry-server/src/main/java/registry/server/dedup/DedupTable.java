@@ -54,8 +54,8 @@ public final class DedupTable {
     static final int MAX_CLIENT_BYTES = 512 << 10;
 
     /**
-     * The size of a client's stored results up to which its writes skip the check of the table's
-     * total size. Skipping the check keeps ordinary writes cheap.
+     * The size up to which a client's stored results count as small. Writes from such a client skip
+     * the check of the table's total size, which keeps ordinary writes cheap.
      */
     static final int SMALL_CLIENT_BYTES = 4 << 10;
 
@@ -71,8 +71,8 @@ public final class DedupTable {
     private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
 
     /**
-     * The inactivity after which a large client may be evicted. Longer than a client retries a
-     * write.
+     * How long a client with large results must be inactive before it may be evicted to free space.
+     * This is longer than any client keeps retrying a write.
      */
     private static final long IDLE_TIMEOUT_MILLIS = 10 * 60 * 1000L;
 
@@ -133,7 +133,10 @@ public final class DedupTable {
         return result;
     }
 
-    /** Returns the error that reports the stored outcome of a write, if it has one. */
+    /**
+     * Returns the stored outcome of a write as an exception to report to the client, or empty if no
+     * outcome is stored.
+     */
     public static Optional<ApiException> outcome(State state, RequestId id) {
         CachedResults client = state.table(CLIENTS).get(id.client());
         return client == null
@@ -173,11 +176,11 @@ public final class DedupTable {
     }
 
     /**
-     * Shrinks the other large clients, least recently active first, until the updated one fits. An
-     * idle client is removed. An active client only loses the values of its results, because it may
-     * still retry a write.
+     * Frees space for the updated client's results by shrinking the other large clients, least
+     * recently active first. An idle client is removed. An active client may still retry a write,
+     * so it keeps its outcomes and loses only the result values.
      *
-     * @return whether the updated client fits
+     * @return whether the updated client's results fit
      */
     private static boolean makeRoomForBytes(Tx tx, CachedResults updated) {
         List<CachedResults> large =

@@ -12,20 +12,22 @@ import registry.server.state.State;
  * A fence that makes the rejection of a retried write final.
  *
  * <p>An endpoint can reject a write without using the log, for example because of a missing
- * permission. If that write is a retry, an earlier attempt may have been applied already, or may
- * still be on its way to the log. The fence reports the earlier attempt's outcome in the first
- * case, and records the rejection in the log in the second.
+ * permission. If that write is a retry, an earlier attempt may still succeed or may have succeeded
+ * already. If the earlier attempt has been applied, the fence reports its outcome. Otherwise, the
+ * fence records the rejection in the log, so that the earlier attempt is rejected too if it arrives
+ * later.
  *
  * @param state supplies the current state
  * @param log proposes a command as part of the current write; throws if it is rejected
  */
 public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
     /**
-     * Returns normally if the current write will never be applied, so that the caller may report
-     * the rejection. Blocks.
+     * Confirms that the current write will never be applied. If this method returns normally, the
+     * caller may report the rejection. It may block on a Raft proposal.
      *
-     * @param mayUseLog false for callers that must not be able to append to the log
-     * @throws ApiException the outcome of an earlier attempt, or an unknown outcome
+     * @param mayUseLog false if the client must not be able to append to the log
+     * @throws ApiException with the outcome of an earlier attempt, or of kind {@code UNKNOWN} if
+     *     the outcome cannot be determined
      */
     public void confirm(ApiException rejection, boolean mayUseLog) {
         RequestId id = WriteContext.unloggedRetry().orElse(null);

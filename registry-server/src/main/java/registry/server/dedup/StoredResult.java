@@ -77,7 +77,10 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
         throw error();
     }
 
-    /** Returns the error that reports this outcome if no complete response can be built. */
+    /**
+     * Returns an exception that reports this outcome, for use when the original response cannot be
+     * rebuilt.
+     */
     ApiException error() {
         return switch (outcome) {
             case APPLIED ->

@@ -26,7 +26,7 @@ public record CommandType<R>(
         return new CommandType<>(code, opClass, resultType, FeatureLevels.BASE);
     }
 
-    /** Returns this command as one that a later feature level introduced. */
+    /** Returns a copy of this declaration that requires the given feature level. */
     public CommandType<R> sinceLevel(int level) {
         return new CommandType<>(code, opClass, resultType, level);
     }

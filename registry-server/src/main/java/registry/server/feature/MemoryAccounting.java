@@ -18,8 +18,8 @@ public record MemoryAccounting<R>(
     public static final int ROW_OVERHEAD_BYTES = 500;
 
     /**
-     * Returns the policy for a table that needs no limit, because it bounds its own size or grows
-     * only together with a limited table.
+     * Returns the policy for a table that needs no limit. Use it if the table bounds its own size,
+     * or grows only when a limited table grows.
      */
     public static <R> MemoryAccounting<R> exempt() {
         return new MemoryAccounting<>(false, null);

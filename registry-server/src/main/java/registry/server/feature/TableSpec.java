@@ -11,8 +11,9 @@ import registry.server.state.TableDef;
 /**
  * The declaration of a table.
  *
- * @param aclFilter selects the rows that a query may show to a caller with restricted permissions;
- *     null if such a caller sees an empty table, except in an unfiltered query
+ * @param aclFilter selects the rows that a query may show to a caller with restricted permissions.
+ *     If it is null, the table appears empty to such a caller. Unfiltered queries ignore this
+ *     filter and see all rows.
  * @param memory limits the table's growth when the heap fills up
  */
 public record TableSpec<R>(

@@ -165,7 +165,8 @@ public final class Fsm implements StateMachine {
             tx.undo();
             return rejection;
         } catch (UnknownFieldException | UndeclaredFeatureLevelException e) {
-            // Servers of other versions may apply this command, so it must not be undone.
+            // A server of another version may apply this command successfully, so this server must
+            // halt instead of rejecting it.
             throw e;
         } catch (RuntimeException e) {
             tx.undo();
@@ -248,7 +249,8 @@ public final class Fsm implements StateMachine {
     @Override
     public void load(InputStream in) throws IOException {
         if (heap.checkExceeds(heap.max() / 16 * 7)) {
-            // The heap cannot hold both states. Queries are not served from the empty state.
+            // The heap cannot hold both the old and the new state, so discard the old one first.
+            // No queries are served while the state is empty.
             stateReplaced.run();
             store.discard();
         }

@@ -30,7 +30,10 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
         return (R) submit(DedupOp.wrap(op, CommandCodec.typeOf(op).resultType()));
     }
 
-    /** Proposes a command that is not part of the write that the current thread handles. */
+    /**
+     * Proposes a command on its own, without the request ID of the write that the current thread is
+     * handling.
+     */
     private void proposeOutsideWrite(Op<?> op) {
         submit(op);
     }

@@ -230,9 +230,10 @@ public final class HealthEndpoint {
     }
 
     /**
-     * Selects the changes that match {@code service}, {@code node} and {@code check}. The flag
-     * {@code node-checks} adds the node checks of a service's nodes, and {@code elections} adds
-     * leader elections.
+     * Returns a filter for the changes that match the {@code service}, {@code node} and {@code
+     * check} parameters. With the {@code node-checks} flag, it also accepts changes to node-level
+     * checks on the nodes that run the service. With {@code elections}, it also accepts leader
+     * elections.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
         Predicate<HealthChange> serviceFilter =

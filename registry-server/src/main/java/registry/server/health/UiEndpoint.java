@@ -203,7 +203,7 @@ public final class UiEndpoint {
     }
 
     /**
-     * The indexes of the catalog, the KV store and the sessions, which let the web UI watch all
+     * The indexes of the catalog, the KV store and the sessions. The web UI uses them to watch all
      * three with one blocking query.
      */
     private record Indexes(long catalog, long keys, long sessions) {

@@ -69,8 +69,8 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
         }
 
         /**
-         * Decides from the rules alone, so that the header does not reveal that a hidden key
-         * exists.
+         * Returns whether to report ACL filtering. The result depends only on the caller's rules,
+         * so the header does not reveal whether a hidden key exists.
          */
         @Override
         public boolean reportsFiltered(
@@ -172,8 +172,8 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     public ReadPlan get(ServerRequest request) {
         String name = request.name();
         if (request.has("keys")) {
-            // Listing the keys of an empty store returns an empty list. Any other prefix without
-            // keys returns 404.
+            // If no key matches, the response is 404. The exception is the empty prefix, for which
+            // it is an empty list.
             return tree(request, name.isEmpty(), pairs -> names(request, pairs));
         }
         if (request.has("recurse")) {

@@ -18,11 +18,12 @@ public sealed interface KvOp<R> extends Op<R> {
     }
 
     /**
-     * A command that starts the pending {@linkplain LockDelay lock-delays} whose release has become
-     * visible, and returns their number.
+     * A command that starts the pending {@linkplain LockDelay lock-delays} of all locks released at
+     * or before {@code index}. It returns the number of delays started.
      *
      * @param index an index that the leader has applied
-     * @param time when the leader applied it, as {@link registry.server.state.State#time}
+     * @param time when the leader applied that index, in cluster time ({@link
+     *     registry.server.state.State#time})
      */
     record StartLockDelays(long index, long time) implements KvOp<Integer> {
         @Override

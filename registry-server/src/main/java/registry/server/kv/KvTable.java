@@ -13,8 +13,8 @@ import registry.server.state.TableDef;
 @Deterministic
 public final class KvTable {
     /**
-     * The index key that records the newest deletion whose tombstone has been reaped. No prefix
-     * query reports a lower index.
+     * The key that stores the index of the newest deletion whose tombstone has been reaped. No
+     * prefix query reports a lower index.
      */
     static final String REAPED = "tombstones-reaped";
 
@@ -62,8 +62,8 @@ public final class KvTable {
     }
 
     /**
-     * Adapts a restored pair so that its lock index never decreases. A lock whose holder differs
-     * from the one before the restore counts as acquired again.
+     * Adjusts a restored pair so that its lock index never decreases. If the restore changes the
+     * lock's holder, this counts as a new acquisition and increases the lock index.
      */
     private static KvPair restorePair(
             KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {

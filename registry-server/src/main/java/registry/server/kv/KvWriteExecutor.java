@@ -44,8 +44,8 @@ public record KvWriteExecutor(Tx tx) {
     }
 
     /**
-     * Writes a value and keeps the lock holder and the lock index, which never decreases while the
-     * key exists.
+     * Writes a value without changing the lock holder or the lock index. The lock index must not
+     * decrease while the key exists.
      */
     private boolean set(KvWrite write, @Nullable KvPair before) {
         return before == null
@@ -124,8 +124,9 @@ public record KvWriteExecutor(Tx tx) {
     }
 
     /**
-     * Releases or deletes the keys that an invalidated session held, according to its behavior.
-     * They can be acquired again after the session's lock-delay, which is limited to 60 seconds.
+     * Releases or deletes the keys that an invalidated session held, depending on the session's
+     * {@code Behavior}. The keys can be acquired again after the session's lock-delay, which is
+     * capped at 60 seconds.
      */
     public void releaseLocks(Session session) {
         long delay =

@@ -69,7 +69,10 @@ public final class CatalogMembers implements MembershipView {
         this.nanoTime = nanoTime;
     }
 
-    /** Shortens the delay until the next reconciliation while a member contradicts the catalog. */
+    /**
+     * Returns {@code delay}, capped at one second while any member conflicts with the catalog. The
+     * result is the delay until the next reconciliation.
+     */
     public Duration limitDelay(Duration delay) {
         return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0
                 ? delay
@@ -136,9 +139,9 @@ public final class CatalogMembers implements MembershipView {
     }
 
     /**
-     * Returns the member in the {@code confirmed} state once the conflict has lasted for the
-     * confirmation delay. Until then the member is reported as starting, which leaves its node
-     * unchanged.
+     * Returns the member with its state set to {@code confirmed} if the conflict has lasted for the
+     * confirmation delay. Until then, the state is {@code STARTING}, for which the reconciler
+     * leaves the node unchanged.
      */
     private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = nanoTime.getAsLong();

@@ -48,7 +48,10 @@ public final class MemoryAdmissionControl implements Proposer {
 
     private static final String FULL = " full";
 
-    /** The largest growth that counts as small. Acquiring a lock writes less than this. */
+    /**
+     * The maximum growth, in bytes, for which a command may use the whole allowance. Larger
+     * commands may use only half of it. Acquiring a lock writes less than this.
+     */
     private static final int SMALL_BYTES = 2 * MemoryAccounting.ROW_OVERHEAD_BYTES;
 
     private record Heap(String node, long max, boolean full) {}
@@ -70,7 +73,10 @@ public final class MemoryAdmissionControl implements Proposer {
     @GuardedBy("this")
     private long applicationGrowthBytes;
 
-    /** Bytes by which existing rows of other tables have grown while the heap was full. */
+    /**
+     * The bytes by which existing rows have grown while the heap was three quarters full.
+     * Application data and exempt tables are not counted.
+     */
     @GuardedBy("this")
     private long updatedBytes;
 
@@ -156,8 +162,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the number of bytes that a command adds to the rows of limited tables, excluding
-     * application data.
+     * Returns the number of bytes that a command adds to the tables that reject new rows when the
+     * heap is full. Application data is not counted.
      */
     private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()
@@ -216,8 +222,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the heap that a server has reported, or this server's heap size if it has not
-     * reported one yet.
+     * Returns the heap that a server has reported. If the server has not reported one yet, its heap
+     * is assumed to be the same size as this server's.
      */
     @GuardedBy("this")
     private Heap heap(Consensus.Peer server) {

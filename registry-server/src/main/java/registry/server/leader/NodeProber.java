@@ -13,7 +13,7 @@ import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.state.Keys;
 
 /**
- * A prober that checks nodes in the background when the leader cannot rely on gossip for them.
+ * Probes nodes in the background when the leader cannot rely on gossip for their status.
  *
  * <p>The caller polls in rounds: it queries each node of interest and then calls {@link #endRound}.
  * A node is probed about once per second until a round omits it. Not thread-safe.
@@ -33,7 +33,10 @@ final class NodeProber {
     private Map<String, Target> previousRound = new HashMap<>();
     private Map<String, Target> thisRound = new HashMap<>();
 
-    /** The probes of one node. Times are the values of {@link #nanoTime} when a probe started. */
+    /**
+     * The probe state of one node. Each timestamp is the value of {@link #nanoTime} at the start of
+     * a probe.
+     */
     private static final class Target {
         @Nullable CompletableFuture<ProbeResult> running;
         long lastStart;

@@ -18,17 +18,18 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * A proposer that limits the total length of an instance's tags multiplied by its number of checks.
+ * A proposer that limits the size of an instance's repeated tags, defined as the total length of
+ * its tags times the number of its checks.
  *
  * <p>In memory, the checks of an instance share one copy of its tags, so {@link
  * MemoryAdmissionControl} does not detect the cost. Snapshots and responses, however, repeat the
  * tags in every check. An instance that already exceeds the limit can still be updated, as long as
- * the update does not increase the total.
+ * the update does not increase this size.
  */
 public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
     private static final long MAX_LENGTH = 1 << 20;
 
-    /** The quotes and the comma around a tag in JSON. */
+    /** The number of characters that JSON adds to each tag: two quotes and a comma. */
     private static final int TAG_OVERHEAD = 3;
 
     @Override

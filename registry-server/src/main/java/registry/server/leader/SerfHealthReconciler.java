@@ -101,12 +101,15 @@ public final class SerfHealthReconciler {
     private final Map<String, Long> unknownSince = new HashMap<>();
 
     /**
-     * The members that were failed at the last run. If gossip has since dropped one, its node is
-     * deregistered.
+     * The members that were in the failed state during the previous run. If gossip has since
+     * dropped one of them, its node is deregistered.
      */
     private final Set<String> failed = new HashSet<>();
 
-    /** Members that have not been alive since the start of the term. */
+    /**
+     * The members that have been failed or left since the start of the term. A probe must confirm
+     * their state.
+     */
     private final Set<String> unconfirmed = new HashSet<>();
 
     /** The serfHealth changes of this run that have not been proposed yet. */
@@ -233,9 +236,9 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Returns whether a node may be deregistered. Deregistration lets another agent's token claim
-     * the node's name, and gossip can be forged. A node that is bound to a token is therefore
-     * deregistered only after a probe of its address has failed.
+     * Returns whether a node may be deregistered. A node that is bound to an agent's token may be
+     * deregistered only after a probe of its address has failed. Otherwise, forged gossip could
+     * remove the node and free its name for another agent's token.
      */
     private boolean mayDeregister(Node node) {
         return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
@@ -312,8 +315,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Rejects a member whose ID belongs to a node that is bound to another agent's token, because
-     * registering the member would replace that node.
+     * Rejects a member that uses the ID of a differently named node, if that node is bound to
+     * another agent's token. Registering the member would replace that node.
      */
     private static void rejectForeignId(State state, MembershipView.Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());

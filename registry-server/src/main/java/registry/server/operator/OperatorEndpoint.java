@@ -104,11 +104,12 @@ public record OperatorEndpoint(
     }
 
     /**
-     * Removes a voter by ID or address. A live server is rejected, because Autopilot would add it
-     * again immediately.
+     * Removes a voter by ID or address. A request to remove a live server is rejected, because
+     * Autopilot would add the server again immediately.
      *
-     * <p>A server whose disk was wiped can share its node ID and address with its previous Raft ID.
-     * If several peers match, an unresponsive one is therefore preferred.
+     * <p>After a server's disk has been wiped, its old and new Raft IDs can both be in the
+     * configuration with the same node ID and address. If several peers match, this method
+     * therefore prefers an unresponsive one.
      */
     ApiResponse removePeer(State state, Authorizer caller, ServerRequest request) {
         String id = request.first("id");

@@ -83,7 +83,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                             .with(RouteFlag.DISCOVERY));
 
     /**
-     * The options that run a query with its stored token, if it has one, instead of the caller's.
+     * The options for executing a prepared query. If the query has a stored token, that token
+     * replaces the caller's.
      */
     private static final class ExecuteOptions implements ServerRoute.QueryOptions {
         @Override
@@ -156,9 +157,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Returns the ID of the query in the path, after checking that it exists and that the caller
-     * may change it. The state machine checks existence again, but an unknown ID must be reported
-     * before validation errors.
+     * Returns the ID of the query in the path, after checking that the query exists and that the
+     * caller may change it. The state machine also checks that the query exists. It is checked here
+     * too, so that an unknown ID is reported before any validation error.
      */
     private static String authorizedQueryId(State state, Authorizer caller, ServerRequest request) {
         String id = Keys.fold(request.name());
@@ -223,7 +224,10 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                                 .toList());
     }
 
-    /** Returns whether a query is listed. As in Consul, {@code acl:write} lists all queries. */
+    /**
+     * Returns whether the caller may see a query in the list. As in Consul, a caller with {@code
+     * acl:write} sees all queries.
+     */
     private static boolean isListed(Authorizer caller, PreparedQuery query) {
         return query.name().isEmpty() && !query.isTemplate()
                 ? caller.allows(MANAGE)
@@ -232,10 +236,11 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Returns the query, with its token redacted unless the caller has {@code acl:write}.
+     * Checks that the caller may read the query, and returns it. The query's token is redacted
+     * unless the caller has {@code acl:write}.
      *
-     * @param requestedName the name or ID in the request, which is the only identifier that a
-     *     permission error reveals
+     * @param requestedName the name or ID in the request. A permission error reveals no other
+     *     identifier.
      */
     private static PreparedQuery redacted(
             Authorizer caller, PreparedQuery query, String requestedName) {

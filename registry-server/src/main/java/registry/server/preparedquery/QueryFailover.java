@@ -64,8 +64,8 @@ public record QueryFailover(
     }
 
     /**
-     * Returns the datacenters to try: the {@code NearestN} nearest, and then those listed
-     * explicitly.
+     * Returns the datacenters to try, in order: the nearest ones, up to {@code NearestN}, followed
+     * by those listed explicitly.
      */
     private static Set<String> targets(Failover failover, List<String> known) {
         Set<String> targets =
@@ -83,8 +83,8 @@ public record QueryFailover(
      * Executes the query in each target datacenter until one returns an instance.
      *
      * @param localResponse the response of this datacenter, which contains the query definition
-     * @throws ApiException if no instance was found and a datacenter that might have one could not
-     *     be queried
+     * @throws ApiException if no instance was found and at least one target datacenter could not be
+     *     queried
      */
     private ApiResponse failOver(ServerRequest request, ApiResponse localResponse)
             throws InterruptedException {

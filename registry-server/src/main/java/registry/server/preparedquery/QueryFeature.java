@@ -15,8 +15,9 @@ public final class QueryFeature implements Feature {
 
     @Override
     public List<TableSpec<?>> tables() {
-        // Any caller may execute a query. The endpoint decides who may read its definition.
-        // Queries are application data, because a nameless query requires only session:write.
+        // Rows are not filtered, because any caller may execute a query; the endpoint decides who
+        // may read its definition. Queries count as application data for memory limits, because
+        // creating a nameless query requires only session:write.
         return List.of(
                 TableSpec.filtered(
                         QueryTable.QUERIES,

@@ -56,7 +56,8 @@ public sealed interface QueryOp extends Op<String> {
     }
 
     /**
-     * Rejects a name that is another query's name or ID, because queries are looked up by either.
+     * Rejects a query whose name equals the name or ID of another query. Queries are looked up by
+     * name or ID, so the lookup would be ambiguous.
      */
     private static void rejectAlias(Tx tx, PreparedQuery query) {
         String name = Keys.fold(query.name());

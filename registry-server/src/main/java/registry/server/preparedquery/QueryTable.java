@@ -16,8 +16,8 @@ import registry.server.state.Tx;
 public final class QueryTable {
 
     /**
-     * The maximum length of a name that can match a template, which bounds the size of the rendered
-     * query.
+     * The maximum length of a name that can match a template. This limit bounds the size of the
+     * rendered query.
      */
     private static final int MAX_NAME_LENGTH = 255;
 
@@ -52,10 +52,10 @@ public final class QueryTable {
     }
 
     /**
-     * Returns the query with the ID, or else with the name, or else the template with the longest
-     * matching prefix. A template is rendered. Returns null if nothing matches.
+     * Looks up a query by ID, then by name, and finally by the longest template prefix that
+     * matches. A template is rendered before it is returned. Returns null if nothing matches.
      *
-     * @throws ApiException if the ID is that of a template
+     * @throws ApiException if {@code idOrName} is the ID of a template
      */
     public static @Nullable PreparedQuery resolve(State state, String idOrName) {
         String name = Keys.fold(idOrName);

@@ -75,7 +75,10 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         }
     }
 
-    /** Renders the query for {@code name}, which starts with the template's name, ignoring case. */
+    /**
+     * Renders the template for {@code name}. The name must start with the template's name, ignoring
+     * case.
+     */
     PreparedQuery render(String name) {
         String prefix = query.name();
         var values =

@@ -21,7 +21,7 @@ public interface Consensus extends AutoCloseable {
     /**
      * A voter or learner in the Raft configuration.
      *
-     * @param id the node ID, or the Raft ID if no known node has that Raft ID
+     * @param id the peer's node ID, or its Raft ID if the node is unknown
      * @param address the RPC address as {@code ip:port}, or an empty string if it is unknown
      */
     record Peer(String id, String node, String address, boolean leader, boolean voter) {}
@@ -61,8 +61,8 @@ public interface Consensus extends AutoCloseable {
     CompletableFuture<Object> propose(byte[] command);
 
     /**
-     * Returns a future that completes when the local state contains every write that was
-     * acknowledged before this call. A read that follows is linearizable.
+     * Runs Raft's read index protocol. The returned future completes when the local state contains
+     * every write that was acknowledged before this call. A read that follows is linearizable.
      */
     CompletableFuture<Void> readIndex();
 
@@ -79,9 +79,9 @@ public interface Consensus extends AutoCloseable {
     String leaderAddress();
 
     /**
-     * Returns an upper bound for the age of the local state in milliseconds: 0 on a {@linkplain
-     * #isReadyLeader ready leader}, and {@link #NEVER} until this process has caught up with a
-     * leader. The bound holds for any state that is read after this call.
+     * Returns an upper bound for the age of the local state, in milliseconds. The result is 0 on a
+     * {@linkplain #isReadyLeader ready leader}, and {@link #NEVER} until this process has caught up
+     * with a leader. Any state that is read after this call is at least that recent.
      */
     long lastContactMillis();
 
@@ -113,7 +113,10 @@ public interface Consensus extends AutoCloseable {
         return "";
     }
 
-    /** Returns the clusters that this cluster has replaced. */
+    /**
+     * Returns the earlier clusters that this cluster has replaced through recovery with {@code
+     * peers.json}.
+     */
     default List<Predecessor> predecessors() {
         return List.of();
     }

@@ -229,6 +229,7 @@ public final class JraftNode implements AutoCloseable {
         pendingBytes.addAndGet(-bytes);
     }
 
+    /** Runs JRaft's read index protocol. See {@link Consensus#readIndex}. */
     public CompletableFuture<Void> readIndex() {
         if (isReadyLeader() && fsm.isSoleVoter()) {
             // A sole voter has applied every acknowledged command, and no other server can be the
@@ -256,9 +257,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Returns whether this server has applied all entries of earlier terms as the leader. The state
-     * machine is notified of lost leadership asynchronously, so its term is compared with the
-     * current term.
+     * Returns whether this server is the leader and has applied all entries of earlier terms. JRaft
+     * notifies the state machine of lost leadership asynchronously, so this method also checks that
+     * the state machine's term is still the current term.
      */
     private boolean hasAppliedEarlierTerms() {
         long term = fsm.leadingTerm();
@@ -353,7 +354,10 @@ public final class JraftNode implements AutoCloseable {
         return newest == null ? 0 : newest.index();
     }
 
-    /** Updates a leader's state age and takes a snapshot if one is due. Call every second. */
+    /**
+     * Takes a snapshot if the server is idle and one is due. On a ready leader, also records that
+     * the local state is current. Call this every second.
+     */
     public void maintain() {
         if (!closed) {
             markCurrentIfLeader();
@@ -362,8 +366,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot on the snapshot thread. The caller may be the state machine thread, which
-     * would deadlock if it waited for room in its own queue.
+     * Schedules a snapshot on the snapshot thread. JRaft queues snapshot requests for the state
+     * machine thread. That thread may be the caller, and would deadlock if it waited for room in
+     * its own queue.
      */
     private void requestSnapshot() {
         snapshotThread.execute(() -> {
@@ -384,8 +389,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot, unless no entry has been applied since the last one. In that case JRaft
-     * would only truncate the log up to the existing snapshot.
+     * Takes a snapshot if any entry has been applied since the last one. Without new entries, JRaft
+     * would write no snapshot but would still truncate the log up to the existing one.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {

@@ -31,10 +31,10 @@ final class JraftOptions {
     private static final int HEARTBEATS_PER_TIMEOUT = 4;
 
     /**
-     * The limit on pipelined AppendEntries requests per peer, not counting the one being sent. Each
-     * request holds at most 512 KiB, unless a single command is larger. Commands that arrive in the
-     * meantime are batched into one request, one fsync and one response, so a higher limit would
-     * add overhead without reducing latency.
+     * The maximum number of pipelined AppendEntries requests per peer, not counting the one being
+     * sent. Each request holds at most 512 KiB, unless a single command is larger. While the limit
+     * is reached, new commands are batched into one request, which needs only one fsync and one
+     * response. A higher limit would therefore add overhead without reducing latency.
      */
     private static final int MAX_INFLIGHT_MESSAGES = 2;
 

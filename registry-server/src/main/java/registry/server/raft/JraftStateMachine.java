@@ -162,9 +162,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns whether this server is the only voter, or false if it has already lost leadership.
-     * JRaft throws in that case, and an uncaught exception here would permanently stop the
-     * application of log entries.
+     * Returns whether this server is the only voter. Returns false if this server has already lost
+     * leadership, in which case JRaft throws an exception. If that exception escaped, JRaft would
+     * permanently stop applying log entries.
      */
     private boolean hasSingleVoter() {
         try {

@@ -41,8 +41,8 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     }
 
     /**
-     * Fails this proposal with JRaft's status. JRaft also calls this method after {@link
-     * #onApplied}, in which case it does nothing.
+     * Fails this proposal with JRaft's status. Does nothing if the proposal is already complete,
+     * because JRaft also calls this method after {@link #onApplied}.
      */
     @Override
     public void run(Status status) {

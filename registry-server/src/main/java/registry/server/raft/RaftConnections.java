@@ -179,8 +179,8 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Sets the condition under which incoming requests are rejected. While JRaft is blocked, each
-     * accepted request would occupy a thread.
+     * Sets the condition under which incoming requests are rejected. Rejecting them prevents a
+     * buildup of waiting threads while JRaft is blocked.
      */
     void rejectRequestsWhile(BooleanSupplier isBlocked) {
         isRaftBlocked = isBlocked;
@@ -228,9 +228,10 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Returns the feature level of this server or of a connected peer. A peer's level comes from
-     * the connection that carries its log entries, so a restarted peer cannot acknowledge an entry
-     * before its new level is known.
+     * Returns the feature level of this server or of a peer, or empty if the peer is not connected.
+     * A peer's level is taken from the connection that carries its log entries. A peer that
+     * restarts with a different level therefore cannot acknowledge an entry before that level is
+     * known.
      */
     OptionalInt featureLevel(String raftId) {
         if (raftId.equals(self)) {
@@ -295,11 +296,11 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Runs an action and defers all replies until it returns.
+     * Runs an action. Replies from peers are not delivered to JRaft until the action returns.
      *
      * <p>JRaft sends the first request to a new voter before it starts waiting for that voter to
-     * catch up. It would miss a reply that arrived in between, and in an idle cluster no further
-     * reply would follow.
+     * catch up. JRaft would miss a reply that arrived between these two steps, and in an idle
+     * cluster no further reply would follow.
      */
     void runWithRepliesDeferred(Runnable action) {
         var gate = new CompletableFuture<Void>();
@@ -374,8 +375,8 @@ final class RaftConnections implements AutoCloseable {
         private final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
 
         /**
-         * Reconnects to the peer without further backoff, because a peer that opens a connection is
-         * also accepting connections.
+         * Reconnects to the peer immediately, skipping any remaining backoff. The incoming
+         * connection shows that the peer is running.
          */
         @Override
         public void opened(PeerConnection peerConnection) {
@@ -471,8 +472,8 @@ final class RaftConnections implements AutoCloseable {
 
     /**
      * An AppendEntries processor that sends each response as soon as it is ready. JRaft's default
-     * processor sends responses in request order. If one request fails without a response, it holds
-     * back all later responses until several of them have timed out on the leader.
+     * processor sends responses in request order. There, one request that fails without a response
+     * blocks all later responses until several requests have timed out on the leader.
      */
     private static final class EntriesProcessor extends NodeRequestProcessor<AppendEntriesRequest> {
         EntriesProcessor(Executor executor) {

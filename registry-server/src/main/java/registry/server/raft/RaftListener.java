@@ -11,8 +11,8 @@ public interface RaftListener {
     default void committed(long nanos) {}
 
     /**
-     * Reports a quorum check by the leader. {@code millis} is the time since a quorum last
-     * responded. Not called on a sole voter.
+     * Reports that the leader has checked its contact with a quorum. {@code millis} is the time
+     * since a quorum last responded. Not called if this server is the only voter.
      */
     default void quorumChecked(long millis) {}
 

@@ -90,8 +90,8 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Prevents truncation of the entries from {@code index} on, even if JRaft requests it. They are
-     * needed to recover from the older snapshot if the newer one is damaged.
+     * Prevents the entries from {@code index} on from being discarded when JRaft compacts the log.
+     * They are needed to recover from the older snapshot if the newer one is damaged.
      */
     void keepFrom(long index) {
         keepFrom = index;

@@ -38,10 +38,11 @@ public record RaftMembers(
         JraftServices services,
         RaftListener listener) {
     /**
-     * The number of election timeouts without contact with a quorum after which a leader steps
+     * The number of election timeouts that a leader waits for a quorum to respond before it steps
      * down. After the first timeout, the leader stops serving consistent reads, and the other
-     * servers may elect a new leader. Stepping down is delayed because responses can be that slow
-     * on an overloaded host, where a new election would take even longer.
+     * servers may elect a new leader. The leader waits longer to step down because the cause may be
+     * an overloaded host. In that case, a new election would take even longer than the slow
+     * responses.
      */
     private static final int STEP_DOWN_TIMEOUT_FACTOR = 3;
 
@@ -131,7 +132,10 @@ public record RaftMembers(
         return ids(node::listAlivePeers);
     }
 
-    /** Returns the index of the last log entry, which may not be on the local disk yet. */
+    /**
+     * Returns the index of the last log entry, which may not be on the local disk yet. Returns
+     * {@code Long.MAX_VALUE} if JRaft is stalled or stopped.
+     */
     public long lastAppendedIndex() {
         return node.query(node::getLastLogIndex, Long.MAX_VALUE);
     }
@@ -195,8 +199,8 @@ public record RaftMembers(
 
     /**
      * Returns the Raft IDs of the learners that are responsive and have nearly caught up. Only
-     * these can be promoted, because JRaft aborts the addition of a voter that takes more than an
-     * election timeout to catch up, for example by installing a large snapshot.
+     * these learners can be promoted. JRaft aborts a promotion if the server needs more than an
+     * election timeout to catch up, for example because it must install a large snapshot.
      */
     public Set<String> readyLearners() {
         long minIndex =
@@ -220,9 +224,9 @@ public record RaftMembers(
 
     /**
      * Returns whether JRaft's quorum check may run now. That check makes the leader step down after
-     * a single election timeout without a quorum. It is therefore allowed only if it will pass, or
-     * if the quorum has been unresponsive for {@link #STEP_DOWN_TIMEOUT_FACTOR} election timeouts,
-     * including backoff.
+     * a single election timeout without a quorum, which is too soon. The check is therefore allowed
+     * in only two cases: a quorum has responded recently, or no quorum has responded for {@link
+     * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts (including backoff).
      */
     boolean shouldCheckQuorum() {
         long[] lastContactMillis;

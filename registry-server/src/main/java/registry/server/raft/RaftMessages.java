@@ -49,8 +49,8 @@ final class RaftMessages {
     }
 
     /**
-     * Encodes a reply prefixed with its type number, because an error response may replace the
-     * expected type.
+     * Encodes a reply with its type number as a prefix. The receiver cannot infer the type from the
+     * request, because any request may get an error response.
      */
     static byte[] encodeReply(Message reply) {
         return ByteArrays.of(typeNumber(reply), reply.toByteArray());

@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
 final class RaftNode extends NodeImpl {
     private static final long LOCK_TIMEOUT_MILLIS = 1_000;
 
-    /** Whether the last attempt to take the lock failed. Later attempts then do not wait. */
+    /**
+     * Whether the last attempt to take the lock failed. While this is true, further attempts do not
+     * wait for the lock.
+     */
     private volatile boolean stalled;
 
     private volatile Configuration lastConfiguration = new Configuration();
@@ -30,8 +33,9 @@ final class RaftNode extends NodeImpl {
     /**
      * Calls a getter of this node.
      *
-     * @param fallback the result if the node is stalled, or if the getter rejects the call because
-     *     the node has stopped or is not the leader
+     * @param fallback the value to return if the node is stalled or the getter throws {@code
+     *     IllegalStateException}. Getters throw that exception if the node has stopped, and some
+     *     also if it is not the leader.
      */
     <T extends @Nullable Object> T query(Supplier<T> getter, T fallback) {
         if (!tryReadLock()) {

@@ -117,8 +117,8 @@ public final class RaftStorage {
 
     /**
      * Returns whether a Raft ID was generated on a node with the given name. Half of the ID is
-     * derived from the name and half is random, so the leader can tell which voter a wiped server
-     * replaces.
+     * derived from the name, and the other half is random. When a server returns with a wiped disk,
+     * the leader uses this method to find the server's previous Raft ID.
      */
     public static boolean belongsToNode(String raftId, String node) {
         return raftId.startsWith(nodeNameHash(node));
@@ -133,8 +133,8 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns whether the row backups of a damaged database list any peers, or empty if the backup
-     * of that row is missing.
+     * Returns whether the row backups of a damaged database contain the address of any other
+     * server. Returns empty if the address list has no backup.
      */
     public static Optional<Boolean> hasPeers(List<RowBackups.Row> backups) {
         return findBackup(backups, ADDRESSES).map(addresses -> !addresses.isEmpty());
@@ -154,16 +154,16 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the Raft IDs of the initial voters with which this server voted to bootstrap its
-     * current cluster, or an empty list if it did not take part in the bootstrap.
+     * Returns the Raft IDs of the initial voters named in this server's bootstrap vote. The list is
+     * empty if this server did not take part in bootstrapping its current cluster.
      */
     public List<String> initialVoters() {
         return initialVoters;
     }
 
     /**
-     * Returns whether this server has log entries or a snapshot, which then determine the Raft
-     * configuration.
+     * Returns whether this server has log entries or a snapshot. If it does, the Raft configuration
+     * is read from them.
      */
     public boolean hasHistory() {
         return !log.isEmpty() || snapshots.newest() != null;
@@ -190,12 +190,15 @@ public final class RaftStorage {
         initialVoters = List.copyOf(voters);
     }
 
-    /** Returns the clusters that this server's cluster has replaced, oldest first. */
+    /**
+     * Returns the clusters that this server's cluster has replaced through recovery with {@code
+     * peers.json}, oldest first.
+     */
     public List<Predecessor> predecessors() {
         return predecessors;
     }
 
-    /** Stores the predecessors durably. */
+    /** Durably stores the list that {@code predecessors()} returns. */
     public void setPredecessors(List<Predecessor> replaced) {
         log.writeMeta(
                 Map.of(
@@ -207,7 +210,10 @@ public final class RaftStorage {
         predecessors = List.copyOf(replaced);
     }
 
-    /** Returns the IDs of the clusters that were recovered from a copy of a server's disk. */
+    /**
+     * Returns the IDs of the clusters that are related to this one through a copied disk. Either
+     * cluster may be the one that was recovered from the copy.
+     */
     public Set<String> clonedClusterIds() {
         return readMeta(COPIES).lines().collect(Collectors.toSet());
     }

@@ -128,7 +128,8 @@ public final class RaftTimers implements RaftTimerFactory {
      * A timer whose delays are scaled by the election backoff.
      *
      * @param firesOnFailedElection whether an expiry means that an election ended without a leader
-     * @param shouldRun a condition that postpones the task by another delay if it returns false
+     * @param shouldRun evaluated when the timer expires. If it returns false, the task does not run
+     *     and the timer is restarted.
      */
     private record BackoffTimer(
             ElectionBackoff backoff, boolean firesOnFailedElection, BooleanSupplier shouldRun)

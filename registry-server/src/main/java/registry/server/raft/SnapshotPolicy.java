@@ -12,14 +12,14 @@ final class SnapshotPolicy {
     private static final long IDLE_BYTES_PER_SECOND = 512 << 10;
 
     /**
-     * The log size below which an early snapshot is not worthwhile. Replaying 1,000 registrations
-     * takes about 0.1 s.
+     * The minimum log size for an early snapshot (see {@code requestIfIdle}). A smaller log is
+     * replayed quickly enough: 1,000 registrations take about 0.1 s.
      */
     private static final long MIN_EARLY_SNAPSHOT_LOG_BYTES = 1 << 20;
 
     /**
-     * The size limit for early snapshots. None is taken if the last snapshot was at least this
-     * large.
+     * The state size limit for early snapshots. No early snapshot is taken if the previous snapshot
+     * was at least this large.
      */
     private static final long SMALL_STATE_BYTES = 16 << 20;
 
@@ -98,8 +98,8 @@ final class SnapshotPolicy {
 
     /**
      * Records that the requested snapshot has finished or was skipped. After a successful snapshot,
-     * immediately requests another one if it is already due. Otherwise the next check happens in
-     * {@link #requestIfDue} or {@link #requestIfIdle}.
+     * immediately requests another one if it is already due. After a failed or skipped snapshot,
+     * the next request comes from {@link #requestIfDue} or {@link #requestIfIdle}.
      */
     void onSnapshotFinished(boolean succeeded) {
         requested.set(false);

@@ -6,14 +6,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
- * An upper bound for the age of the local state: the time since the state was last known to contain
- * every acknowledged write. This class is thread-safe.
+ * An upper bound for the age of the local state. The age is the time since the state was last known
+ * to contain every acknowledged write. This class is thread-safe.
  *
- * <p>A heartbeat does not prove that the state is current. The follower may not have applied the
- * committed entries, the sender may have been deposed, and the heartbeat may have waited in a
- * socket buffer while the process was paused. A follower therefore runs a Raft ReadIndex request
- * periodically. When the request completes, the state contains every write that was acknowledged
- * before the request started.
+ * <p>A heartbeat does not prove that the state is current, for three reasons. The follower may not
+ * have applied the committed entries. The sender may no longer be the leader. The heartbeat may
+ * have waited in a socket buffer while the process was paused.
+ *
+ * <p>A follower therefore sends a Raft ReadIndex request periodically. When the request completes,
+ * the state contains every write that was acknowledged before the request started.
  */
 final class StateAge {
     private static final long REFRESH_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(400);

@@ -14,9 +14,10 @@ import registry.api.json.GoDuration;
  * A timeout for writes that wait for the Raft log. This class is thread-safe.
  *
  * <p>A timed wait on a virtual thread schedules and cancels a timer, which costs about a tenth of
- * the CPU time of a small write. Instead, one thread checks all deadlines periodically while any
- * write is pending. That thread uses neither Raft's locks nor the disk, so timeouts also fire when
- * Raft's own threads are blocked, for example by a stalled disk during a voter change.
+ * the CPU time of a small write. To avoid that cost, one thread checks all deadlines periodically
+ * while any write is pending. That thread uses neither Raft's locks nor the disk. Timeouts
+ * therefore fire even when Raft's own threads are blocked, for example by a stalled disk during a
+ * voter change.
  */
 public final class WriteTimeout {
     /**

@@ -57,14 +57,14 @@ public final class BlockingQueries implements AutoCloseable {
     private static final int WAKE_BATCH_SIZE = 64;
 
     /**
-     * The maximum size of a cached response. Larger responses are generated for each client as it
-     * reads them.
+     * The maximum size of a cached response. A larger response is generated separately for each
+     * client while it is being sent.
      */
     private static final int MAX_CACHED_RESPONSE_BYTES = 1 << 20;
 
     /**
-     * The maximum size of an uncached response that is buffered. It is small because hundreds of
-     * them may be waiting to be sent.
+     * The maximum size up to which an uncached response is buffered. The limit is low because
+     * hundreds of responses may be waiting to be sent.
      */
     private static final int MAX_UNCACHED_RESPONSE_BYTES = 64 << 10;
 
@@ -188,8 +188,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Returns whether the request has no filter and its last cached response, at any index, was
-     * small.
+     * Returns whether the request has no filter and its most recently cached response was small.
+     * That response may be out of date.
      */
     private boolean wasSmall(ServerRequest request, Authorizer caller) {
         return !hasFilter(request) && cache.isSmall(request, caller.rules());
@@ -226,8 +226,8 @@ public final class BlockingQueries implements AutoCloseable {
             }
             if (request.consistency() != Consistency.STALE
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
-                // No server reports an index above the leader's, so this one is from a previous
-                // cluster.
+                // No server in this cluster reports an index above the leader's, so the client's
+                // index comes from a previous cluster.
                 deadlineNanos =
                         Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }
@@ -278,8 +278,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Wakes all queries after a loss of leadership, so that those that do not allow stale data fail
-     * and are retried on another server.
+     * Wakes all blocked queries after a loss of leadership. Queries that require the leader then
+     * fail and are retried on another server.
      */
     public void leadershipLost() {
         store.watches().wakeAll();

@@ -114,8 +114,9 @@ public final class EndpointRegistry {
     }
 
     /**
-     * Rejects a write with a parameter that only a newer agent knows. Ignoring the parameter would
-     * acknowledge a different write than the client requested.
+     * Rejects a write with a parameter that this server does not know, which a newer agent may
+     * send. If the parameter were ignored, the server would acknowledge a write that differs from
+     * the one requested.
      */
     private static void rejectUnknownParams(ServerRequest request) {
         for (String param : request.params().keySet()) {
@@ -127,7 +128,10 @@ public final class EndpointRegistry {
         }
     }
 
-    /** Rejects a write from which an older agent has dropped a parameter that this server knows. */
+    /**
+     * Rejects a write if an older agent has dropped one of its parameters and this server supports
+     * that parameter.
+     */
     private static void rejectParamsIgnoredByAgent(ServerRequest request) {
         for (String param : IgnoredParams.of(request)) {
             if (request.route().params().contains(param)) {

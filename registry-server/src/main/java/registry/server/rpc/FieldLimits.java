@@ -24,16 +24,22 @@ import registry.rpc.RequestLimits;
  * that only read or delete are exempt, so data that exceeds a limit can still be removed.
  */
 public final class FieldLimits {
-    /** The limit for map keys and for every string that is not listed below, in characters. */
+    /**
+     * The maximum length of map keys and strings, in characters. The fields in {@code LONG_FIELDS}
+     * and {@code TEXT_FIELDS} have higher limits for their values.
+     */
     public static final int MAX_NAME_LENGTH = 4 << 10;
 
-    /** The limit for the elements of a list or map. */
+    /** The maximum number of elements in a list or map. */
     public static final int MAX_ELEMENTS = 4 << 10;
 
     static final int MAX_LONG_FIELD_LENGTH = 32 << 10;
     static final int MAX_TEXT_LENGTH = 1 << 20;
 
-    /** The limit for all tags of a service together. Every check of the service repeats them. */
+    /**
+     * The maximum total length of a service's tags, in characters. Every check of the service
+     * repeats the tags.
+     */
     static final int MAX_TAGS_LENGTH = 128 << 10;
 
     /**

@@ -31,8 +31,8 @@ import registry.rpc.transport.Transport;
  * <ul>
  *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they
  *       are relayed through another server.
- *   <li>Stale reads are served locally, unless this server has fallen behind and another one is
- *       {@linkplain Freshness#CURRENT current}.
+ *   <li>Stale reads are served locally. If this server has fallen behind, they go to another server
+ *       that is {@linkplain Freshness#CURRENT current}, provided that there is one.
  * </ul>
  */
 public final class LeaderForwarder extends RetryingServerClient {
@@ -40,9 +40,9 @@ public final class LeaderForwarder extends RetryingServerClient {
     private static final long CHECK_INTERVAL_MILLIS = 200;
 
     /**
-     * The number of consecutive health checks that abort pending requests after a leader change.
-     * Repeating the abort catches requests that were still being sent to the old leader during the
-     * first check.
+     * The number of consecutive {@code checkServers} runs that abort pending requests after a
+     * leader change. The abort is repeated to catch requests that were still being sent to the old
+     * leader during the first run.
      */
     private static final int ABANDON_CHECKS = 3;
 
@@ -269,7 +269,10 @@ public final class LeaderForwarder extends RetryingServerClient {
         return direct == lastFailed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
     }
 
-    /** Returns a random connected server, which may be able to reach the leader. */
+    /**
+     * Returns a random connected server to relay a request to the leader, or empty if no server is
+     * connected.
+     */
     private Optional<RpcTarget> anyRelay() {
         List<RemoteServer> relays =
                 others.values().stream()
@@ -288,8 +291,9 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);
         }
-        // A request with no leader wait may have been forwarded by a server that has lost the
-        // leader. Handle it locally to avoid a forwarding loop.
+        // A request that does not wait for a leader may have been relayed by a server that has
+        // lost the leader. If this server knows no leader either, it handles the request locally
+        // to avoid a forwarding loop.
         return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);

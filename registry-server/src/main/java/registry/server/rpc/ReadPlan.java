@@ -41,7 +41,10 @@ public record ReadPlan(
         @Nullable Object evaluate(State state, Authorizer caller);
     }
 
-    /** Returns a cached read that watches one scope and reports its index. */
+    /**
+     * Returns a cacheable read that watches one index scope, such as a table, and reports the index
+     * of that scope.
+     */
     public static ReadPlan of(String scope, Query query) {
         return of(List.of(scope), state -> state.index(scope), query);
     }

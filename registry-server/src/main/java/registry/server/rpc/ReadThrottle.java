@@ -91,7 +91,8 @@ public final class ReadThrottle {
     }
 
     private static <T> T runExpensive(String client, Function<ReadThrottle, T> read) {
-        // An agent can invent client names, so all clients of an agent also share a limit.
+        // An agent can make up client names to evade the per-client limit, so all clients of an
+        // agent also share one limit.
         int separator = client.indexOf(AGENT_SEPARATOR);
         String agent = separator < 0 ? client : client.substring(0, separator);
         try (var _ = ClientQuota.LONG_READS_PER_CLIENT.acquire(client, 1);
@@ -114,7 +115,10 @@ public final class ReadThrottle {
         }
     }
 
-    /** Declares that the work that follows is expensive. */
+    /**
+     * Declares that the work that follows is expensive. This aborts a first attempt and has no
+     * effect otherwise.
+     */
     void markExpensive() {
         if (mayAbort) {
             aborted = true;

@@ -12,8 +12,9 @@ import registry.rpc.StreamingBody;
 import registry.rpc.acl.CompiledPolicy;
 
 /**
- * A cache of responses by request and by the caller's ACL rules. An entry is valid while the index
- * of its {@link ReadPlan} is unchanged. The size limit in bytes counts both requests and responses.
+ * A cache of responses, keyed by the request and the caller's ACL rules. An entry is valid while
+ * the index of its {@link ReadPlan} is unchanged. Both requests and responses count toward the size
+ * limit in bytes.
  */
 public final class ResponseCache {
     private record Key(
@@ -58,7 +59,10 @@ public final class ResponseCache {
         }
     }
 
-    /** Returns whether the last cached response to a request, at any index, was small. */
+    /**
+     * Returns whether the most recently cached response to a request was small. That response may
+     * be out of date.
+     */
     boolean isSmall(ServerRequest request, CompiledPolicy rules) {
         Entry entry = entries.get(key(request, rules));
         return entry != null

@@ -195,7 +195,10 @@ public final class RpcServer implements PeerConnection.Handler {
                 });
     }
 
-    /** Prefixes the request's client with the agent that sent it, unless a server already has. */
+    /**
+     * Returns the request with the sending agent's host prepended to its client name. A forwarded
+     * request is returned unchanged, because the forwarding server has already added the prefix.
+     */
     private static ServerRequest withAgent(
             PeerConnection.Request request, RpcCodec.RpcRequest frame) {
         ServerRequest sent = frame.request();
@@ -269,8 +272,8 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     /**
-     * A read received over a connection, which is tracked until its response has been sent
-     * completely.
+     * A read request from a remote caller. It is tracked until its response has been sent
+     * completely or it is canceled.
      */
     private final class RemoteRead implements Runnable {
         private final PeerConnection.Request request;

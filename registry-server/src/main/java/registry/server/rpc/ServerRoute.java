@@ -23,8 +23,8 @@ import registry.server.state.State;
  * it to the endpoint's {@code ROUTES}. Every agent then serves it over HTTP if its path starts with
  * a slash. If Java code calls the route, also assign it to a public constant.
  *
- * <p>A route lists the query parameters that its handler reads. Reading any other parameter throws,
- * because agents do not forward it.
+ * <p>A route lists the query parameters that its handler reads. Agents forward only the listed
+ * parameters, so reading any other parameter throws an exception.
  *
  * @param <E> the endpoint class
  */
@@ -141,7 +141,10 @@ public final class ServerRoute<E> implements RpcRoute {
                 Kind.QUERY, "GET", path, List.of(params), Set.of(RouteFlag.READ), "", null, query);
     }
 
-    /** Declares a query that sees all rows. Only its check and its planner protect them. */
+    /**
+     * Declares a query without ACL row filtering. Its check and its planner must enforce all
+     * permissions themselves.
+     */
     public static <E> ServerRoute<E> unfilteredQuery(
             String path,
             Check<E> check,
@@ -189,7 +192,10 @@ public final class ServerRoute<E> implements RpcRoute {
         return new ServerRoute<>(kind, method, path, params, flags, timerName, handler, changed);
     }
 
-    /** Returns a copy of a write whose duration agents record in the given metric. */
+    /**
+     * Returns a copy of this write route that tells agents to record the request duration in the
+     * given metric.
+     */
     public ServerRoute<E> timedAs(String metric) {
         return new ServerRoute<>(kind, method, path, params, flags, metric, handler, query);
     }

@@ -8,8 +8,8 @@ import registry.server.state.State;
 public interface TokenResolver {
     /**
      * The index scope of tokens, policies and roles. Its index advances and its watchers wake
-     * whenever the result of {@link #resolve} may have changed, except for the node tokens that
-     * agents generate.
+     * whenever the result of {@link #resolve} may have changed. This guarantee does not cover the
+     * node tokens that agents generate for themselves.
      */
     String SCOPE = "acl";
 

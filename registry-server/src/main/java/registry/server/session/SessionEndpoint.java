@@ -33,8 +33,8 @@ import registry.server.state.Tx;
 /** The {@code /v1/session} endpoints. Source: Consul 1.9.8 */
 public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration minTtl) {
     /**
-     * The number of TTLs after which a session expires. Consul's clients may renew only after a
-     * full TTL has passed.
+     * The multiple of its TTL after which a session expires. The margin is needed because Consul
+     * clients may wait a full TTL before they renew.
      */
     public static final int GRACE_TTLS = 2;
 
@@ -181,8 +181,9 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Proposes a command. A caller without any {@code session:write} permission can only get here
-     * with an unknown session, so its command is evaluated locally to keep it out of the Raft log.
+     * Proposes a command, or evaluates it locally if the caller has no {@code session:write}
+     * permission at all. Such a caller passes the ACL check only if the session does not exist, and
+     * must not be able to append to the Raft log.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();

@@ -25,7 +25,8 @@ public final class SessionFeature implements Feature {
 
     @Override
     public List<TableSpec<?>> tables() {
-        // A failover needs a new session, so sessions are admitted even if the heap is full.
+        // An application needs a new session to fail over, so new sessions are admitted within a
+        // small allowance even if the heap is full.
         return List.of(
                 TableSpec.filtered(
                         SessionTable.SESSIONS,
@@ -78,8 +79,8 @@ public final class SessionFeature implements Feature {
     }
 
     /**
-     * Expires the sessions that are due. The command checks each deadline again, so a renewal that
-     * precedes it in the log takes effect.
+     * Expires the sessions that are due. The command checks each deadline again when it is applied,
+     * so a session survives if its renewal is earlier in the log.
      */
     private static Duration expireSessions(ServerContext server, SessionTimers timers) {
         List<String> due = timers.due();

@@ -11,20 +11,23 @@ import org.jspecify.annotations.Nullable;
 import registry.server.state.StateStore;
 
 /**
- * The leader's timers that decide when to propose the expiry of a session. Thread-safe.
+ * Tracks when the leader should propose the expiration of each session. This class is thread-safe.
  *
- * <p>The replicated deadline counts from the moment a renewal was proposed, but the client counts
- * from the response. A slow disk can delay that response by more than the TTL. The leader therefore
- * does not expire a session while a renewal is running, and restarts the session's timer when the
- * renewal returns. These timers are not replicated: they only postpone a proposal, and a new leader
- * restarts every TTL anyway.
+ * <p>The replicated deadline is measured from the time at which a renewal was proposed. The client,
+ * however, measures the TTL from the time at which it receives the response, and a slow disk can
+ * delay the response by more than the TTL. The leader therefore does not expire a session while a
+ * renewal is in progress, and restarts the session's timer when the renewal completes.
+ *
+ * <p>The timers do not need to be replicated. They can only delay an expiration, and a new leader
+ * restarts the TTL of every session.
  */
 public final class SessionTimers {
     /**
      * The timer of one session.
      *
-     * @param renewals the number of running renewals
-     * @param deadline the earliest expiry, as {@link registry.server.state.State#time}
+     * @param renewals the number of renewals in progress
+     * @param deadline the earliest time at which the session may expire, in cluster time ({@link
+     *     registry.server.state.State#time})
      */
     private record Timer(int renewals, long deadline) {
         Timer plus(Timer other) {

@@ -49,8 +49,8 @@ public sealed interface RestoreOp extends Op<Boolean> {
         @Override
         public int featureLevelIn(StateView state) {
             if (state.table(RestoreTable.PARTS).below(restore + "/").size() != parts) {
-                // The state machine rejects the command, or returns the result of an earlier
-                // attempt.
+                // Chunks are missing, so no feature level is needed. The state machine will reject
+                // the command or return the result of an earlier attempt.
                 return FeatureLevels.BASE;
             }
             try {

@@ -19,13 +19,16 @@ import registry.api.json.SinceLevel;
  *
  * <p>A feature level identifies the commands, fields and tables that a server understands. A server
  * supports one level and all lower ones. The {@linkplain State#featureLevel state} requires the
- * highest level that a command has used.
+ * highest level of any command applied so far.
  */
 public final class FeatureLevels {
     /** The level of the first release, which every server supports. */
     public static final int BASE = 1;
 
-    /** A record component that has a {@link SinceLevel} or can contain a value with one. */
+    /**
+     * A record component that is annotated with {@link SinceLevel}, or whose type contains an
+     * annotated field or enum constant.
+     */
     private record LeveledField(Field field, int level) {}
 
     private static final ClassValue<List<LeveledField>> LEVELED_FIELDS =
@@ -38,7 +41,10 @@ public final class FeatureLevels {
 
     private FeatureLevels() {}
 
-    /** Returns the highest {@link SinceLevel} among the fields and constants that a value uses. */
+    /**
+     * Returns the highest {@link SinceLevel} among the non-empty fields and the enum constants in a
+     * value, including nested values.
+     */
     public static int usedBy(@Nullable Object value) {
         return switch (value) {
             case Record record -> usedByFields(record);

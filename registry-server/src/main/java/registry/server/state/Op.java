@@ -16,9 +16,11 @@ public interface Op<R> {
     R apply(Tx tx);
 
     /**
-     * Returns the feature level that this command needs in the given state. Override this if the
-     * level does not follow from the command's declaration and annotated fields, for example if it
-     * depends on the content of a snapshot. The leader calls this before it proposes the command.
+     * Returns the feature level that this command needs in the given state. The leader calls this
+     * method before it proposes the command.
+     *
+     * <p>Override it if the level cannot be derived from the command's declaration and annotated
+     * fields. For example, the level of a restore depends on the content of the snapshot.
      *
      * @throws registry.api.ApiException to reject the command
      */

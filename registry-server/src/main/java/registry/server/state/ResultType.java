@@ -7,8 +7,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * The type of a command's result, and the form in which the result is stored so that a retry of the
- * write receives it again. The name and the encoding are part of the replicated state.
+ * The type of a command's result and its stored encoding. Results are stored so that a retried
+ * write receives the same result as the first attempt. The name and the encoding are part of the
+ * replicated state.
  *
  * @param <R> the Java type of the result
  */
@@ -23,7 +24,8 @@ public interface ResultType<R> {
     /**
      * Returns the stored form of a result.
      *
-     * @param maxLength a longer string is discarded, so an implementation may return null instead
+     * @param maxLength the maximum length that the caller stores. An implementation may return null
+     *     instead of a longer string.
      */
     @Nullable String encode(R result, int maxLength);
 

@@ -9,7 +9,10 @@ import java.util.concurrent.atomic.AtomicReference;
  * immutable {@link State} and never block.
  */
 public final class StateStore {
-    /** The size that is counted when the whole state is replaced. It exceeds any heap. */
+    /**
+     * The amount added to {@code replacedBytes} when the whole state is replaced. It is larger than
+     * any heap.
+     */
     private static final long WHOLE_STATE_BYTES = 1L << 40;
 
     private final AtomicReference<State> current = new AtomicReference<>(State.empty());
@@ -32,8 +35,8 @@ public final class StateStore {
     }
 
     /**
-     * Returns the estimated total size of all rows ever replaced or deleted. Its growth since a
-     * state was read estimates the extra memory that the old state retains.
+     * Returns the estimated total size of all rows ever replaced or deleted. A reader that holds an
+     * old state can use the increase in this value to estimate how much extra memory it retains.
      */
     public long replacedBytes() {
         return replacedBytes;

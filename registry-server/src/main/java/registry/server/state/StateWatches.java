@@ -85,8 +85,8 @@ public final class StateWatches {
                     matching.add(buckets.remove(prefix));
                     prefix = buckets.lowerKey(prefix);
                 } else {
-                    // Any other registered prefix of the path is no longer than the common prefix
-                    // of these two.
+                    // This key is not a prefix of the path. Any remaining match must be a prefix
+                    // of both the key and the path, so skip to their common prefix.
                     prefix = buckets.floorKey(Strings.commonPrefix(path, prefix));
                 }
             }

@@ -52,7 +52,7 @@ public final class Table<R> {
         return skippedHiddenRow;
     }
 
-    /** Returns whether a row is visible, and records it if not. */
+    /** Returns whether a row is visible. If it is not, records that a hidden row was skipped. */
     private boolean checkVisible(R row) {
         if (visible == null || visible.test(row)) {
             return true;
@@ -172,8 +172,8 @@ public final class Table<R> {
     }
 
     /**
-     * Returns the rows with one value of a secondary index, by primary key. The map is empty if
-     * there are none.
+     * Returns the rows whose secondary index value is {@code group}, keyed by primary key. The map
+     * is empty if there are none.
      */
     public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> index, String group) {
         PSortedMap<String, R> members = all(index).get(group);

@@ -211,7 +211,8 @@ public final class Tx implements StateView {
      *     has; nothing has changed in that case
      */
     public void restore(InputStream other) throws IOException {
-        // Tables of a higher level are left out, because older servers would not index them.
+        // Omit tables above the state's feature level. Older servers do not know these tables and
+        // would not advance their indexes.
         List<TableDef<?>> restorable =
                 Objects.requireNonNull(schema).tables().stream()
                         .filter(TableDef::isRestorable)

@@ -1,9 +1,10 @@
 package registry.server.state;
 
 /**
- * Signals that a command wrote a row above the feature level of the state, because the command does
- * not declare the level that it needs. This is a bug. Older servers may apply the command without
- * that row, so the server can neither apply nor reject the command without diverging from them.
+ * Signals that a command wrote a row that needs a higher feature level than the state has. This is
+ * a bug: the command did not declare the level that it needs. Older servers may apply the same
+ * command without writing that row. This server would diverge from them whether it applied or
+ * rejected the command.
  */
 public final class UndeclaredFeatureLevelException extends IllegalStateException {
     private static final long serialVersionUID = 1L;

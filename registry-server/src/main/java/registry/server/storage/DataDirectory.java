@@ -21,13 +21,17 @@ import registry.common.os.PrivateFiles;
 
 /**
  * A node's data directory, locked for exclusive use by this process. Opening it verifies the format
- * version and syncs each newly created directory into its parent.
+ * version. If a directory has to be created, its parent is synced so that the new directory
+ * survives a power failure.
  */
 public final class DataDirectory implements AutoCloseable {
     /** The version of the on-disk layout, which covers files, column families and keys. */
     private static final String FORMAT = "1";
 
-    /** The subdirectory that holds a complete database while it replaces a damaged one. */
+    /**
+     * The subdirectory in which a replacement for a damaged database is staged before it is moved
+     * into place.
+     */
     private static final String REPLACEMENT = "replacement";
 
     private final Path path;

@@ -103,7 +103,7 @@ public class NodeStore implements AutoCloseable {
     /** The {@link System#nanoTime} at which each running write started. */
     private final Map<Thread, Long> runningWrites = new ConcurrentHashMap<>();
 
-    // Guarded by the read-write lock above, which @GuardedBy cannot express.
+    // Guarded by closeLock. @GuardedBy cannot express a read-write lock.
     private boolean closed;
 
     /**
@@ -153,9 +153,9 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Returns whether the database contains any data, and syncs its WAL files. After a process
-     * crash, the end of the WAL may exist only in the page cache, and later synced writes go to a
-     * different file.
+     * Syncs the WAL files and returns whether the database contains any data. After a process
+     * crash, the end of the old WAL file may exist only in the page cache. Later synced writes
+     * would not make it durable, because they go to a new file.
      */
     private static boolean syncWalAndCheckForData(Path database) throws IOException {
         Path current = database.resolve("CURRENT");
@@ -197,7 +197,11 @@ public class NodeStore implements AutoCloseable {
         }
     }
 
-    /** Distinguishes damage from temporary errors, such as a full disk or a missing permission. */
+    /**
+     * Converts a failure to open the database into an exception. Corruption and missing files
+     * result in a {@code DamagedDatabaseException}. Other errors, such as a full disk or a missing
+     * permission, result in a plain {@code IOException}.
+     */
     private static IOException toOpenException(Path database, RocksDBException e) {
         String message =
                 "failed to open the database in \"%s\": %s".formatted(database, e.getMessage());

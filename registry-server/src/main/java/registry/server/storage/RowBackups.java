@@ -40,8 +40,8 @@ public final class RowBackups implements AutoCloseable {
     private static final int HEADER_BYTES = 8;
 
     /**
-     * The number of bytes by which the file may exceed twice the size of its live rows before it is
-     * compacted.
+     * The file is compacted when it is larger than twice the size of its live rows plus this number
+     * of bytes.
      */
     private static final long COMPACTION_SLACK_BYTES = 1 << 20;
 

@@ -6,8 +6,9 @@ import java.nio.file.Path;
 
 /**
  * The RocksDB sequence number of the last synced write, stored in a file next to the write-ahead
- * log. A log that ends before this number has lost acknowledged writes. The file itself is not
- * synced, because an older number is still a valid lower bound. This class is thread-safe.
+ * log (WAL). If the recovered WAL ends before this number, acknowledged writes have been lost. The
+ * marker file is not synced, because an older number is still a valid lower bound. This class is
+ * thread-safe.
  */
 final class WalSyncMarker {
     /** The marker file, which stays open until the process exits. */

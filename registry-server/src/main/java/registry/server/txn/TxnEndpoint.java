@@ -58,7 +58,8 @@ public record TxnEndpoint(
     private ApiResponse write(State state, Authorizer caller, ServerRequest request) {
         Txn requested = parse(request.body());
         if (!requested.writes()) {
-            // Reads need no permission, so any client could otherwise append to the Raft log.
+            // A transaction that only reads may need no permission. If it were accepted here, any
+            // client could append to the Raft log.
             throw ApiException.badRequest(
                     "transaction has no write operations; read-only transactions must use "
                             + "the RPC method "
@@ -140,9 +141,9 @@ public record TxnEndpoint(
     }
 
     /**
-     * Returns whether the response, which is built in memory, would exceed {@link
-     * #MAX_RESULT_BYTES}. Hidden rows do not count, because the limit would otherwise reveal their
-     * existence and size.
+     * Returns whether the response would exceed {@link #MAX_RESULT_BYTES}. The limit exists because
+     * the response is built in memory. Rows hidden by ACLs do not count, because the error would
+     * reveal their existence and size.
      */
     private static boolean exceedsResultLimit(
             TxnResult result, Authorizer caller, ReadThrottle throttle) {

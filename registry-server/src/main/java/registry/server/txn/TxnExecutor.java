@@ -55,8 +55,8 @@ final class TxnExecutor {
             }
         }
         if (failures.isEmpty()) {
-            // Streams are concatenated because iterating over flatMap would buffer all rows of an
-            // operation.
+            // Use concat instead of flatMap, because an iterator over flatMap buffers all rows of
+            // an operation.
             return TxnResult.succeeded(() ->
                     executor.results.stream()
                             .map(Supplier::get)

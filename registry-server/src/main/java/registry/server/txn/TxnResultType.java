@@ -22,7 +22,10 @@ public final class TxnResultType implements ResultType<TxnResult> {
         return "TxnResult";
     }
 
-    /** Stops as soon as the rows exceed the limit, because a transaction can read large trees. */
+    /**
+     * Encodes a result, or returns null as soon as its rows exceed {@code maxLength}. Stopping
+     * early matters because a transaction can read large key trees.
+     */
     @Override
     public @Nullable String encode(TxnResult result, int maxLength) {
         Iterable<TxnResult.Row> results = result.results();

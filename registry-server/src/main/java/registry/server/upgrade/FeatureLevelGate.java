@@ -25,20 +25,22 @@ import registry.server.state.StateStore;
  *
  * <ol>
  *   <li>It blocks the addition of voters and learners.
- *   <li>It confirms that a quorum is responding. Otherwise the {@code Raise} command could remain
- *       uncommitted while the other servers are downgraded, and be committed when they return.
+ *   <li>It confirms that a quorum is responding. Without a quorum, the {@code Raise} command would
+ *       stay in the log uncommitted. The missing servers could be downgraded in the meantime, and
+ *       the command would be committed when they return.
  *   <li>It rejects the command unless every voter and learner supports the level. For an
  *       unreachable server, the recorded level is used.
  *   <li>It commits {@link FeatureLevelOp.Raise}, and only then proposes the command.
  * </ol>
  *
- * <p>A server that is downgraded while it is unreachable, or after step 3, stops when it reaches
- * the {@code Raise} command. It never applies the new command, and its data remains valid for the
- * newer build.
+ * <p>A server may still be downgraded while it is unreachable, or after step 3. Such a server stops
+ * when it reaches the {@code Raise} command. It never applies the new command, and its data remains
+ * valid for the newer build.
  *
  * @param log proposes the commands that pass the check
- * @param raiser proposes {@code Raise} separately from the current write. Otherwise the command
- *     would have a different part number when the write is retried.
+ * @param raiser proposes {@code Raise} outside the current request. The commands of a request are
+ *     numbered for deduplication, and a retry that no longer needs {@code Raise} must produce the
+ *     same numbers.
  * @param declaredLevel returns the feature level that is declared for a command's type
  * @param supportedLevel the highest feature level that this build supports
  */

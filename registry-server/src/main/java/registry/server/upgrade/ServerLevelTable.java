@@ -8,8 +8,8 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
 /**
- * The last feature level that each voter and learner has reported. It lets a new leader know the
- * level of a server that is down. A server without a row has the base level.
+ * The table that stores the last feature level reported by each voter and learner. A new leader
+ * uses it to look up the level of a server that is down. A server without a row has the base level.
  */
 @Deterministic
 final class ServerLevelTable {

@@ -18,7 +18,10 @@ import registry.server.state.FeatureLevels;
 import registry.server.state.ResultType;
 import registry.server.state.State;
 
-/** The replicated record of feature levels, which {@link FeatureLevelGate} relies on. */
+/**
+ * The feature that records the feature level of each server in the replicated state. {@link
+ * FeatureLevelGate} uses the recorded levels for servers that are unreachable.
+ */
 public final class UpgradeFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(UpgradeFeature.class);
     private static final Duration RECORD_INTERVAL = Duration.ofSeconds(1);

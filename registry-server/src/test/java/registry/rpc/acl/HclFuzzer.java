@@ -8,7 +8,10 @@ import registry.api.json.Json;
 import registry.common.hcl.HclParser;
 import registry.server.Corpus;
 
-/** Fuzzes the HCL parser and the ACL rule parser, which may only fail with a syntax error. */
+/**
+ * Fuzzes the HCL parser and the ACL rule parser. Invalid input must be rejected with a parse error
+ * and must not cause any other exception.
+ */
 public final class HclFuzzer {
     private HclFuzzer() {}
 

@@ -10,7 +10,10 @@ import registry.api.ServiceEntry;
 import registry.api.json.Json;
 import registry.server.Corpus;
 
-/** Fuzzes filter expressions, and checks that the size estimate of a regular expression holds. */
+/**
+ * Fuzzes filter expressions. Also checks that a compiled regular expression is not much larger than
+ * its estimated size.
+ */
 public final class FilterFuzzer {
     private static final ServiceEntry ENTRY =
             Json.read(

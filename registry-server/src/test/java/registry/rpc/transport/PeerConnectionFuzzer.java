@@ -18,8 +18,9 @@ import registry.rpc.encryption.Keyring;
 import registry.server.Corpus;
 
 /**
- * Fuzzes the byte stream of port 8300: the key handshake, which port 8301 shares, the peer
- * handshake and the frames. Every connection must end with an {@link IOException}.
+ * Fuzzes the byte stream of port 8300, which consists of the gossip key handshake, the peer
+ * handshake and the frames. Port 8301 uses the same key handshake. Every connection must end with
+ * an {@link IOException}.
  */
 public final class PeerConnectionFuzzer {
     private static final byte REQUEST = 2;

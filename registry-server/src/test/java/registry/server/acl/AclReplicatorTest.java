@@ -171,7 +171,10 @@ final class AclReplicatorTest {
                                 "the primary datacenter denied acl.tokens.replication: ACL not found"));
     }
 
-    /** In this situation, Consul grants all permissions to the first request with any secret. */
+    /**
+     * An unreachable primary must not change any permissions. Consul, in this situation, grants all
+     * permissions to the first request with any secret.
+     */
     @Test
     void resolvesTokensLocallyWhilePrimaryIsUnreachable() {
         createPolicy(primary, ROOT, "app", RULES);

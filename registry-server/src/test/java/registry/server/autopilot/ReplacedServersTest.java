@@ -20,8 +20,8 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
 import registry.server.raft.MemberChange;
 
 /**
- * Replaces all three servers of a cluster in simulated time, and verifies that a quorum exists
- * after every step in each order.
+ * Replaces the servers of a three-server cluster in different orders, using simulated time.
+ * Verifies that a quorum remains whenever a server is stopped.
  */
 class ReplacedServersTest {
     private static final int FAILURE_DETECTION_SECONDS = 4;
@@ -181,7 +181,10 @@ class ReplacedServersTest {
         awaitOnlyNewVoters();
     }
 
-    /** The leader applies only one change per second, so it may discard the rest of a plan. */
+    /**
+     * The leader applies only the first change of each plan here. The quorum must survive even if
+     * the rest of a plan is discarded.
+     */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
     void keepsQuorumWhenOldServerStopsFirst(int stabilizationTime) {
@@ -200,8 +203,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * With five voters, dead ones are not removed without a replacement, because they may return
-     * and be needed for a quorum.
+     * In a cluster of five voters, a dead voter must stay until it has a replacement, because it
+     * may return and be needed for a quorum.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})

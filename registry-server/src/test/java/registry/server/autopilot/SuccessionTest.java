@@ -17,8 +17,8 @@ import registry.rpc.membership.ServerIdentity;
 import registry.rpc.membership.ServerIdentityPoller.Response;
 
 /**
- * Tests how server s2 of the cluster "old" evaluates the claim of a cluster that was recovered from
- * s1.
+ * Tests how the cluster "old" reacts when the cluster "new" claims to have replaced it. The new
+ * cluster was recovered from the disk of server s1.
  */
 class SuccessionTest {
     private static final long TIMEOUT = Succession.CLAIM_TIMEOUT.toNanos();

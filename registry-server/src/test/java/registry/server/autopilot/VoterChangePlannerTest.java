@@ -51,7 +51,7 @@ class VoterChangePlannerTest {
         return voters.next(Arrays.asList(members), "c1", (raftId, name) -> raftId.startsWith(name));
     }
 
-    /** A builder for the view of the leader a1. */
+    /** A builder for the planner's input, as seen by the leader "a1". */
     private static final class Group {
         private final Set<String> voters;
         private final Set<String> responsive;
@@ -110,8 +110,8 @@ class VoterChangePlannerTest {
         }
 
         /**
-         * Plans with all learners, responsive voters and {@code returned} servers alive in gossip,
-         * and all other voters failed.
+         * Returns the planned changes. Gossip reports the learners, the responsive voters and the
+         * {@code returned} servers as alive, and all other voters as failed.
          */
         List<MemberChange> next(String... returned) {
             List<VoterChangePlanner.Candidate> members = new ArrayList<>();
@@ -159,7 +159,10 @@ class VoterChangePlannerTest {
                 .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
     }
 
-    /** The voter may return shortly, in which case it must not be replaced. */
+    /**
+     * An unresponsive voter may return shortly, so a learner must not be promoted to replace it
+     * yet.
+     */
     @Test
     void delaysPromotionWhileVoterIsRecentlyUnresponsive() {
         Group rebooting = new Group(ABC).unresponsive("c1", SHORT).ready("d1", STABLE);
@@ -177,7 +180,10 @@ class VoterChangePlannerTest {
                 .isEmpty();
     }
 
-    /** Gossip or Raft alone can be wrong, for example if only one port is blocked. */
+    /**
+     * A voter is dead only if gossip and Raft agree. Either can be wrong on its own, for example if
+     * only one port is blocked.
+     */
     @Test
     void keepsVoterThatIsAliveInGossipOrRaft() {
         Group four = group("a1", "b1", "c1", "d1").unresponsive("d1", DELAY);
@@ -195,7 +201,10 @@ class VoterChangePlannerTest {
         assertThat(group("a1", "b1", "c1", "d1", "e1").unresponsive("e1", STABLE).next()).isEmpty();
     }
 
-    /** Either of them may return and be needed for a quorum if more servers fail. */
+    /**
+     * Both dead voters must stay, because either may return and be needed for a quorum if more
+     * servers fail.
+     */
     @Test
     void keepsTwoDeadVotersOfFive() {
         Group five = group("a1", "b1", "c1", "d1", "e1").unresponsive("d1", STABLE);
@@ -232,7 +241,10 @@ class VoterChangePlannerTest {
         assertThat(next(noQuorum.planner(), member("c2", State.ALIVE))).isEmpty();
     }
 
-    /** A new leader initially considers all voters responsive. */
+    /**
+     * A new leader initially considers all voters responsive, including the previous Raft ID of a
+     * wiped server. The promotion must wait until that ID can be removed.
+     */
     @Test
     void doesNotPromoteWipedServerWhilePreviousRaftIdIsVoter() {
         var wiped = member("c2", State.ALIVE);

@@ -27,7 +27,10 @@ class CatalogEndpointTest {
                 .hasMessage(text);
     }
 
-    /** An unsupported field must be rejected by name instead of being dropped silently. */
+    /**
+     * An unsupported field must not be dropped silently. The request must fail with an error that
+     * names the field.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -226,7 +226,8 @@ final class FaultCluster implements AutoCloseable {
     }
 
     /**
-     * Returns whether there is a leader, all servers are running, and they are exactly the voters.
+     * Returns whether there is a leader, every server is a running voter, and the Raft
+     * configuration has no other peers.
      */
     boolean isHealthy() {
         Node leader = leader();

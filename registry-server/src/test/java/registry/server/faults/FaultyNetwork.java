@@ -67,7 +67,10 @@ final class FaultyNetwork implements AutoCloseable {
         this.invariants = invariants;
     }
 
-    /** Returns the port that a server advertises, at which its connections are intercepted. */
+    /**
+     * Returns the port that a server advertises. This is the port of the proxy that intercepts its
+     * incoming connections.
+     */
     int advertisedPort(String server) {
         return proxies.computeIfAbsent(server, ServerProxy::new).socket.getLocalPort();
     }

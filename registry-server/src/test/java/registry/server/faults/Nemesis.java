@@ -148,8 +148,8 @@ final class Nemesis {
     }
 
     /**
-     * Cuts the incoming or outgoing links of one server, either with one other server or with all
-     * of them.
+     * Cuts the links of a random server in one direction. This affects either one of its peers or
+     * all of them.
      */
     private void oneWay() {
         Node one = anyNode();
@@ -174,8 +174,8 @@ final class Nemesis {
     }
 
     /**
-     * Cuts the power of a server whose vote is in transit, if that fault is armed. The vote is
-     * still delivered.
+     * Cuts the power of a server that has just voted, if {@code POWER_CUT_AT_A_VOTE} is pending.
+     * The vote is already in transit and is still delivered.
      */
     private void voted(String voter) {
         if (armed.compareAndSet(true, false)) {
@@ -200,8 +200,8 @@ final class Nemesis {
     }
 
     /**
-     * Isolates a server until the leader has truncated the entries that it is missing, which forces
-     * a snapshot install.
+     * Forces a snapshot install by isolating a server until the leader has truncated the log
+     * entries that the server needs.
      */
     private boolean forceSnapshotInstall() {
         Node node = anyNode();

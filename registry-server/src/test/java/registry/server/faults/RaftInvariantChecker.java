@@ -9,8 +9,9 @@ import org.jspecify.annotations.Nullable;
 import registry.server.raft.Wire;
 
 /**
- * A checker for Raft's election invariants, based on intercepted messages: each term has at most
- * one leader, and a server votes at most once per term and remembers its vote across crashes.
+ * A checker that verifies Raft's election invariants by inspecting intercepted messages. Each term
+ * must have at most one leader. A server must vote at most once per term, and must remember its
+ * vote after a crash.
  */
 final class RaftInvariantChecker {
     /** A vote that a server has granted. */

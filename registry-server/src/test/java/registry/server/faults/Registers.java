@@ -46,8 +46,8 @@ final class Registers implements AutoCloseable {
     /**
      * An operation with its position in the log order.
      *
-     * @param state twice the index of a successful write, or one more than that for an operation
-     *     that observed the write
+     * @param state the position: {@code 2 * i} for a successful write at index {@code i}, and
+     *     {@code 2 * i + 1} for a read or a failed compare-and-swap that observed that write
      */
     private record Step(Call call, long returned, long state) {}
 
@@ -226,9 +226,9 @@ final class Registers implements AutoCloseable {
     }
 
     /**
-     * Checks that one key's history is linearizable. The log determines the order of the writes. It
-     * is therefore enough to check that no operation has an earlier state than one that returned
-     * before it started.
+     * Checks that one key's history is linearizable. The log already determines the order of the
+     * writes, so only the real-time order needs to be checked. If operation A returned before
+     * operation B started, B must not precede A in the log order.
      */
     private void checkLinearizable(String key, List<Call> calls) {
         List<Step> steps = calls.stream().flatMap(call -> step(key, call).stream()).toList();

@@ -110,7 +110,7 @@ final class ServerIncarnation implements AutoCloseable {
         return proposer.propose(new KvOp.Write(write));
     }
 
-    /** Returns a future after whose completion a read of the local state is linearizable. */
+    /** Returns a future that completes when a read of the local state is linearizable. */
     CompletableFuture<Void> readIndex() {
         return consensus.readIndex();
     }

@@ -30,7 +30,7 @@ final class SampleValues {
     /** The highest feature level whose components and constants are included. */
     private final int featureLevel;
 
-    /** The number that selects the constant of every enum in this sample. */
+    /** The number that selects which constant of each enum this sample uses. */
     private final int variant;
 
     /** The number of constants of the largest enum that this sample contains. */

@@ -144,7 +144,7 @@ class MemoryAdmissionControlTest {
         limit.propose(service("web2", "critical", "connection refused"));
     }
 
-    /** Without this reserve, 400 MB of keys under one prefix once blocked all new registrations. */
+    /** Keys must not use up the memory that is reserved for catalog registrations. */
     @Test
     void reservesMemoryForRegistrations() {
         live = 26 * MB;
@@ -166,7 +166,7 @@ class MemoryAdmissionControlTest {
     void usesSmallestHeapAmongPeers() {
         live = 25 * MB;
         assertThat(limit.propose(set("new", 1))).isEqualTo(true);
-        // This server is not a voter.
+        // Server id-2 is not a voter, so its full heap is ignored.
         consensus.reportFacts("id-2", Map.of("heap", "5 full"));
         assertThat(limit.propose(set("newer", 1))).isEqualTo(true);
 

@@ -88,7 +88,7 @@ class SerfHealthReconcilerTest {
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
-    /** Makes n2 a passing node that gossip does not know when a new term starts. */
+    /** Starts a new term in which n2 is passing in the catalog but unknown to gossip. */
     private void restartWithoutMember(ProbeResult probeResult) {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         await().until(() -> health("n2").contains("\"passing\""));
@@ -133,7 +133,10 @@ class SerfHealthReconcilerTest {
         assertThat(health("n2")).contains("\"passing\"");
     }
 
-    /** A server that was partitioned considers all other members failed. */
+    /**
+     * A server that was partitioned considers all other members failed. After it becomes the
+     * leader, it must probe a member before acting on that record.
+     */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
     void newLeaderIgnoresOutdatedRecordOfMemberThatResponds(MembershipView.State outdated) {
@@ -153,7 +156,10 @@ class SerfHealthReconcilerTest {
         await().until(() -> !health("n2").contains("\"passing\""));
     }
 
-    /** The agent may still reach the servers after {@code force-leave -prune}. */
+    /**
+     * An agent can register without being a gossip member, for example after {@code force-leave
+     * -prune}. Its failure must still be detected.
+     */
     @Test
     void nodeThatItsAgentRegistersOutsideOfGossipTurnsCriticalWhenAgentDies() {
         test.registerAsAgent(
@@ -208,7 +214,10 @@ class SerfHealthReconcilerTest {
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
 
-    /** This happens after restoring a snapshot that predates a reinstallation of the hosts. */
+    /**
+     * The catalog has stale node IDs if hosts are reinstalled and an earlier snapshot is then
+     * restored.
+     */
     @Test
     void replacesStaleNodeIdWithMemberId() {
         String first = "11111111-2222-3333-4444-555555555502";

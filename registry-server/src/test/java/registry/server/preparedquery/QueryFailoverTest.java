@@ -88,13 +88,16 @@ class QueryFailoverTest {
         assertThat(response.has("Query")).isFalse();
     }
 
-    /** Consul returns an empty list here, which clients mistake for an authoritative result. */
+    /**
+     * An unreachable datacenter must cause an error. Consul returns an empty list instead, which
+     * clients take to mean that the service has no instances.
+     */
     @Test
     void failsInsteadOfReturningEmptyResultWhenDatacenterIsUnreachable() {
         assertThatThrownBy(() -> run("{\"Datacenters\":[\"away\",\"empty\"]}")).hasMessage("away");
     }
 
-    /** Datacenters may be undiscovered shortly after startup. */
+    /** Shortly after startup, some datacenters may not have been discovered yet. */
     @Test
     void failsWhenTargetDatacenterIsNotYetDiscovered() {
         discoveryError = new ApiException(ApiException.Kind.NO_LEADER, "missing");

@@ -73,8 +73,8 @@ class ElectionBackoffTest {
     }
 
     /**
-     * Without the postponement, JRaft would make a leader step down after half a second without a
-     * quorum.
+     * The quorum check must be postponed, because JRaft would otherwise make a leader step down
+     * after half a second without a quorum.
      */
     @Test
     void postponesQuorumCheckUntilConditionHolds() throws Exception {

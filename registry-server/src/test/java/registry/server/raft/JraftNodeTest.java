@@ -171,7 +171,8 @@ class JraftNodeTest {
     }
 
     /**
-     * Other servers may already have named this Raft ID in a bootstrap vote before a power failure.
+     * The Raft ID must survive a power failure from the first start, because other servers may
+     * already have named it in a bootstrap vote.
      */
     @Test
     void persistsRaftIdOnFirstStart() throws IOException {
@@ -184,7 +185,10 @@ class JraftNodeTest {
         }
     }
 
-    /** The repair of a damaged database needs these backups. */
+    /**
+     * The cluster ID and the peer addresses must be backed up, because they are needed to repair a
+     * damaged database.
+     */
     @Test
     void backsUpClusterIdAndPeerAddresses() throws IOException {
         try (NodeStore store = NodeStore.open(tmp)) {
@@ -367,7 +371,10 @@ class JraftNodeTest {
                                 .isIn(Kind.UNKNOWN, Kind.NO_LEADER, Kind.OVERLOADED));
     }
 
-    /** Until then, the leader's state may lack writes that the previous leader acknowledged. */
+    /**
+     * A new leader must not serve reads until it has applied the entries of earlier terms. Its
+     * state could lack writes that the previous leader acknowledged.
+     */
     @Test
     void leaderIsReadyOnlyAfterApplyingEarlierTerms() throws Exception {
         try (TestServer server = TestServer.open(tmp)) {

@@ -7,8 +7,8 @@ import registry.common.os.SignalHandler;
 
 class JraftSignalsTest {
     /**
-     * With JRaft's handler installed, a profiler's sampling signals made an agent write hundreds of
-     * files into its working directory.
+     * JRaft's SIGUSR2 handler must not stay installed. It writes files into the working directory
+     * on every signal, and profilers send this signal for sampling.
      */
     @Test
     void loadingJraftDoesNotReplaceSigusr2Handler() throws ReflectiveOperationException {

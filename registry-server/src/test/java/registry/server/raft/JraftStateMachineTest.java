@@ -35,7 +35,10 @@ final class JraftStateMachineTest {
         assertThat(calls).containsExactly("leading 3");
     }
 
-    /** JRaft is unusable after a failed write, and reports that only through {@code onError}. */
+    /**
+     * The server must halt when JRaft calls {@code onError}. JRaft is unusable after a failed
+     * write, and this callback is the only notification.
+     */
     @Test
     void haltsWhenJraftReportsError() {
         var machine =

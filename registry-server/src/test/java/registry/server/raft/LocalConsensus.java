@@ -11,8 +11,8 @@ import java.util.function.Function;
 import registry.api.ApiException;
 
 /**
- * A single-node {@link Consensus} without a log that applies commands immediately on the calling
- * thread. It is the leader until a test changes that.
+ * A single-node {@link Consensus} that has no log. By default, it is the leader and applies each
+ * command immediately on the calling thread.
  */
 public final class LocalConsensus implements Consensus {
     private static final Peer SELF = new Peer("id-1", "n1", "127.0.0.1:8300", true, true);
@@ -32,8 +32,8 @@ public final class LocalConsensus implements Consensus {
     }
 
     /**
-     * Returns a factory for a server's constructor that stores the created instance in {@code
-     * into[0]}.
+     * Returns a factory to pass to a server's constructor. The factory stores the instance that it
+     * creates in {@code into[0]}.
      */
     public static Function<StateMachine, Consensus> into(LocalConsensus[] into) {
         return stateMachine -> into[0] = new LocalConsensus(stateMachine);
@@ -196,7 +196,10 @@ public final class LocalConsensus implements Consensus {
         return featureLevels;
     }
 
-    /** Simulates a membership change that ends while {@link #withoutNewMembers} waits for it. */
+    /**
+     * Sets an action that {@link #withoutNewMembers} runs first, to simulate a membership change
+     * that was still in progress.
+     */
     public void setRunningMembershipChange(Runnable change) {
         membershipChange = change;
     }

@@ -128,7 +128,10 @@ class RaftClusterTest {
         assertThat(members.values()).allMatch(member -> member.quorumMillis < 20_000);
     }
 
-    /** The election timeout is one minute here, so the first election must not wait for it. */
+    /**
+     * The first election must start without waiting for the election timeout, which this test sets
+     * to one minute.
+     */
     @Test
     void newClusterElectsLeaderWithoutElectionTimeout() throws IOException {
         close();
@@ -219,8 +222,8 @@ class RaftClusterTest {
     }
 
     /**
-     * A new server joins as a learner, because JRaft aborts the addition of a voter that cannot
-     * catch up quickly, and commits would wait for that voter.
+     * A new server must catch up as a learner before it is promoted. JRaft aborts the addition of a
+     * voter that cannot catch up quickly, and commits would have to wait for that voter.
      */
     @Test
     void learnerIsReadyForPromotionAfterCatchingUp() throws Exception {
@@ -292,8 +295,8 @@ class RaftClusterTest {
     }
 
     /**
-     * JRaft throws for some of these changes and fails the callback for others. Neither case may
-     * wait for the timeout.
+     * JRaft reports some invalid changes with an exception and others through the callback. In both
+     * cases, the call must fail without waiting for the timeout.
      */
     @Test
     void rejectsInvalidMembershipChangeImmediately() {
@@ -353,9 +356,9 @@ class RaftClusterTest {
     }
 
     /**
-     * Heartbeats must not wait for the disk. A follower write that takes three election timeouts
-     * must not make the leader step down, as it would if the requests on a connection were handled
-     * sequentially.
+     * Heartbeats must not wait for the disk. The leader must not step down when a follower's write
+     * takes three election timeouts. It would step down if the requests on a connection were
+     * handled sequentially.
      */
     @Test
     void slowFollowerDisksDoNotCauseElection() throws IOException {
@@ -387,8 +390,8 @@ class RaftClusterTest {
     }
 
     /**
-     * JRaft limits the in-flight data per peer by message count, while the connection's queue is
-     * limited in bytes.
+     * Large commands must not overflow the connection's send queue. That queue is limited in bytes,
+     * whereas JRaft limits only the number of in-flight messages.
      */
     @Test
     void replicatesLargeCommandsUpToSizeLimit() {
@@ -429,8 +432,8 @@ class RaftClusterTest {
     }
 
     /**
-     * Writes each number exactly once, in order, and retries on the new leader if leadership
-     * changes. That can happen on a host with little CPU.
+     * Writes each number exactly once, in order. Retries on the new leader if leadership changes,
+     * which can happen on an overloaded host.
      */
     private void write(Member leader, int from, int to, int paddingBytes) {
         Member target = leader;
@@ -446,8 +449,8 @@ class RaftClusterTest {
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
             }
-            // A ready leader has applied all entries of earlier terms, so the missing numbers will
-            // never be applied.
+            // A ready leader has applied all entries of earlier terms. Any number that is missing
+            // from its state is therefore safe to propose again.
             target = leader();
             long[] written = target.stateMachine.numbers();
             missing =

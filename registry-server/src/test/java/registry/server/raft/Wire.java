@@ -32,8 +32,9 @@ public final class Wire {
     }
 
     /**
-     * Returns the leader and term of an AppendEntries request. Large requests are skipped, because
-     * the leader also sends many small ones.
+     * Returns the leader and term of an AppendEntries request. Returns empty for other messages and
+     * for large requests. Large requests can be skipped because every leader also sends many small
+     * ones.
      */
     public static Optional<Leadership> leadership(byte type, byte[] body) {
         if (type != ENTRIES || body.length > MAX_INSPECTED_BYTES) {

@@ -29,7 +29,10 @@ class WriteTimeoutTest {
                 .isSameAs(noLeader);
     }
 
-    /** Consecutive writes race with the checking thread, which exits whenever none is pending. */
+    /**
+     * The thread that checks deadlines exits when no write is pending. A write that starts while
+     * this thread is exiting must still time out.
+     */
     @Test
     void timesOutEveryStalledWriteWithUnknownOutcome() {
         Duration duration = Duration.ofMillis(2);

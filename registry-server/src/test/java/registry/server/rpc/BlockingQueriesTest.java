@@ -93,8 +93,8 @@ class BlockingQueriesTest {
     }
 
     /**
-     * When every response was buffered, 400 concurrent transactions of 800 KB each exhausted a
-     * server's heap.
+     * Large uncached responses must be streamed, because buffering hundreds of them at once can
+     * exhaust the heap.
      */
     @Test
     void streamsLargeUncachedResponses() {
@@ -113,8 +113,8 @@ class BlockingQueriesTest {
     }
 
     /**
-     * Without throttling, a write took half a minute when a service with 2,000 instances had a
-     * thousand watchers.
+     * Expensive reads must leave CPU time for other requests, for example when a large service has
+     * a thousand watchers.
      */
     @Test
     void slowReadsDoNotStarveOtherThreads() {
@@ -135,7 +135,10 @@ class BlockingQueriesTest {
         }
     }
 
-    /** One address counts as a separate client on each agent through which it sends requests. */
+    /**
+     * Clients are identified by agent and address, so one address counts as several clients if it
+     * uses several agents.
+     */
     @Test
     void expensiveReadsOfSeveralClientsLeaveCarriersToOthers() {
         var busy = new AtomicBoolean(true);

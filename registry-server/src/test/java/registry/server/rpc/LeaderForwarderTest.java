@@ -291,8 +291,8 @@ class LeaderForwarderTest {
     }
 
     /**
-     * Without this limit, 115,000 reads from one address exhausted a server's heap, even after they
-     * had ended.
+     * The number of blocked reads per address must be limited, so that one client cannot exhaust a
+     * server's heap.
      */
     @Test
     void limitsBlockedReadsPerAddress() {

@@ -225,7 +225,7 @@ class RestoreUploaderTest {
         }
     }
 
-    /** A new restore must not have to wait for one whose agent has exited. */
+    /** A new restore must not wait for an unfinished restore whose agent has exited. */
     @Test
     void newRestoreCancelsUnfinishedRestore() {
         try (var test = new TestServer(dir)) {
@@ -258,8 +258,8 @@ class RestoreUploaderTest {
                 byte[] damaged = archive.clone();
                 damaged[position] ^= (byte) (1 << random.nextInt(8));
                 try {
-                    // Some bits of the gzip header and of the last compressed byte are
-                    // insignificant.
+                    // Some bits of the gzip header and of the last compressed byte are unused, so
+                    // changing them does not affect the content.
                     assertThat(SnapshotArchive.inspect(new ByteArrayInputStream(damaged)))
                             .isEqualTo(whole);
                 } catch (IOException e) {

@@ -46,7 +46,7 @@ public final class SnapshotFuzzer {
     }
 
     public static void fuzzerTestOneInput(byte[] input) throws IOException {
-        // Compressing the input gets mutations past the checksum of gzip.
+        // Compress the input here, so that the gzip checksum does not reject every mutation.
         var archive = new ByteArrayOutputStream();
         try (var gzip = new GZIPOutputStream(archive)) {
             gzip.write(input);

@@ -43,8 +43,8 @@ class NodeStoreTest {
     }
 
     /**
-     * Simulates a power failure before the {@code synced} marker file, which is never synced,
-     * reached the disk.
+     * The damage must be detected even without the {@code synced} marker file. That file is not
+     * synced, so a power failure can lose it.
      */
     @Test
     void rejectsNonEmptyDatabaseWithMissingColumnFamilies() throws Exception {
@@ -69,7 +69,10 @@ class NodeStoreTest {
         store.close();
     }
 
-    /** RocksDB blocks in native code, where a virtual thread would pin its carrier thread. */
+    /**
+     * A stalled write must not occupy a carrier thread. RocksDB blocks in native code, which would
+     * pin the carrier if the write ran on a virtual thread.
+     */
     @Test
     void stalledWritesDoNotBlockOtherVirtualThreads() throws Exception {
         try (NodeStore store = NodeStore.open(tmp);
@@ -313,8 +316,8 @@ class NodeStoreTest {
     }
 
     /**
-     * Damages the second WAL block, or a record length in the last block, which RocksDB mistakes
-     * for a torn tail.
+     * Damages the second WAL block or a record length in the last block. RocksDB mistakes both
+     * kinds of damage for a torn tail.
      */
     private static void damage(byte[] bytes, String damageType) {
         int block = 32 * 1024;
@@ -323,8 +326,8 @@ class NodeStoreTest {
             case "zeroed to the end of the block" ->
                     Arrays.fill(bytes, block + 8192, 2 * block, (byte) 0);
             case "records zeroed" -> {
-                // Zero from a record boundary to the end of the block, which RocksDB treats as
-                // preallocated space.
+                // Zero the bytes from a record boundary to the end of the block. RocksDB treats
+                // such zeros as preallocated space.
                 int at = block;
                 while (at < block + 8192) {
                     at += 7 + (bytes[at + 4] & 0xff) + ((bytes[at + 5] & 0xff) << 8);

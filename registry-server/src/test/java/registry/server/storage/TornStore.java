@@ -18,9 +18,9 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * A real store that tracks how much of its write-ahead log has been synced, so that it can
- * reproduce the files that a power failure would leave: all synced bytes and only some of the rest.
- * It can also simulate a disk that is slow, is full or ignores fsync.
+ * A real store that can reproduce the files that a power failure would leave. It tracks how much of
+ * the write-ahead log has been synced, and keeps all synced bytes but only some of the rest. It can
+ * also simulate a disk that is slow, is full or ignores fsync.
  *
  * <p>RocksDB syncs its other files (SST files and the manifest) before relying on them, so they are
  * copied unchanged.
@@ -84,7 +84,8 @@ public final class TornStore extends NodeStore {
     }
 
     /**
-     * Returns the exit code with which the store would have halted the process, or 0 if it has not.
+     * Returns the exit code with which the store would have halted the process, or 0 if it has not
+     * tried to halt.
      */
     public int exitCode() {
         return stopped.get();

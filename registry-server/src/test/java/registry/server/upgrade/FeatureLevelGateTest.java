@@ -28,7 +28,7 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 import registry.server.state.Tx;
 
-/** The leader in these tests supports level 2. */
+/** Tests {@code FeatureLevelGate} on a leader that supports feature level 2. */
 class FeatureLevelGateTest {
     private static final Schema SCHEMA =
             new Schema(
@@ -53,7 +53,7 @@ class FeatureLevelGateTest {
     private final StateStore store = new StateStore(new StateWatches(_ -> {}));
     private final List<String> halted = new ArrayList<>();
 
-    /** The state machine of this build, which plays the older server. */
+    /** The unmodified state machine of this build. It acts as the older server in these tests. */
     private final Fsm oldServer =
             new Fsm(
                     new StateStore(new StateWatches(_ -> {})),

@@ -22,7 +22,7 @@ import registry.server.state.Tx;
 
 /**
  * A feature above the base level, with a table, a command and two routes. {@code FeatureLevelIT}
- * compiles it into a second distribution, which stands for the next release.
+ * compiles it into a second distribution to simulate the next release.
  */
 public final class TrialFeature implements Feature {
     static final int LEVEL = 2;

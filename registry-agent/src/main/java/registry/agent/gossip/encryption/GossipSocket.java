@@ -104,8 +104,8 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * Performs the handshake of an incoming connection, and buffers the JGroups connection header
-     * so that the transport's acceptor does not have to wait for it. Blocks.
+     * Performs the handshake of an incoming connection. Also buffers the JGroups connection header,
+     * so that the transport's acceptor thread does not have to wait for the header. Blocks.
      *
      * @return whether the connection should be passed to the transport; false if it was rejected or
      *     was only a probe

@@ -41,7 +41,8 @@ public final class IdentityProbe {
     /**
      * The identity of a node.
      *
-     * @param clusterId empty if the node does not know its cluster yet, which matches any cluster
+     * @param clusterId the cluster ID, or empty if the node does not know its cluster yet. An empty
+     *     ID matches any cluster.
      */
     public record Identity(String nodeId, String datacenter, String clusterId) {
         public boolean matches(Identity other) {
@@ -56,8 +57,8 @@ public final class IdentityProbe {
     /**
      * A probe request.
      *
-     * @param indirect true if the receiver must probe the expected node, false if the receiver must
-     *     compare it with its own identity
+     * @param indirect true if the receiver must probe the expected node; false if the receiver must
+     *     compare {@code expected} with its own identity
      */
     public record Request(Identity expected, boolean indirect) {}
 

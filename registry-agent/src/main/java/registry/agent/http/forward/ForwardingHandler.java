@@ -34,12 +34,15 @@ import registry.rpc.ServerRequest;
  */
 final class ForwardingHandler {
     /**
-     * The wait time for repeating an interrupted blocking query, so that it returns almost
-     * immediately.
+     * The wait time used when an interrupted blocking query is repeated. It is minimal, so that the
+     * query returns almost immediately.
      */
     private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
-    /** The timeout for the final read on behalf of a client that has probably disconnected. */
+    /**
+     * The timeout for repeating an interrupted read. It is short because the client has probably
+     * disconnected.
+     */
     private static final Duration FINAL_READ_TIMEOUT = Duration.ofSeconds(1);
 
     private static final Header FILTERED = new Header("X-Consul-Results-Filtered-By-ACLs", "true");
@@ -198,7 +201,7 @@ final class ForwardingHandler {
         if (cached != null && !isTooOld(cached, maxStale)) {
             return toHttpResponse(read, cached, true);
         }
-        // A blocking query has already spent its wait time on the cached entry.
+        // If an entry was found, a blocking query has already waited on it, so do not wait again.
         ServerRequest request =
                 cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
         ApiResponse response = read(request, maxStale);

@@ -27,8 +27,9 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
     }
 
     /**
-     * Returns the leader's summary. If no leader responds in time, falls back to a stale read. The
-     * server that handles it reports its own view, including why there is no leader.
+     * Returns the leader's health summary. If no leader responds in time, falls back to a stale
+     * read from any server. That server reports its own view of the cluster, including the reason
+     * why there is no leader.
      */
     private ApiResponse summary(ApiRequest request) throws InterruptedException {
         var query =

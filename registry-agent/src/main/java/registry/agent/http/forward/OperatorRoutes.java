@@ -54,7 +54,10 @@ record OperatorRoutes(
         return Stream.concat(Stream.of(datacenter), serverClient.datacenters().stream()).toList();
     }
 
-    /** Lists the datacenters without coordinates, which are not measured. */
+    /**
+     * Lists the datacenters with empty coordinate lists, because network coordinates are not
+     * measured.
+     */
     private ApiResponse datacenterCoordinates(ApiRequest request) {
         return ApiResponse.json(
                 request,
@@ -92,7 +95,9 @@ record OperatorRoutes(
                 : forwarder.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
     }
 
-    /** Returns the Raft voters known to this agent, which works even without a leader. */
+    /**
+     * Returns the Raft voters known to this agent. This works even if the cluster has no leader.
+     */
     private RaftConfiguration localRaftConfiguration() {
         String leader = serverClient.leader();
         var rows = new ArrayList<RaftServer>();

@@ -37,7 +37,8 @@ final class SnapshotRoutes {
     private static final String PATH = "/v1/snapshot";
 
     /**
-     * The size limit for an uploaded archive, which every server holds in memory during a restore.
+     * The size limit for an uploaded archive. Every server holds the archive in memory during a
+     * restore.
      */
     private static final long MAX_ARCHIVE_BYTES = 512L << 20;
 
@@ -97,8 +98,8 @@ final class SnapshotRoutes {
     }
 
     /**
-     * Converts a Consul snapshot in place and returns the import report. Returns an empty string
-     * for any other archive.
+     * If the file is a Consul snapshot, converts it in place and returns the import report.
+     * Otherwise leaves the file unchanged and returns an empty string.
      */
     private String convertConsulSnapshot(Path file) {
         Path translated = Path.of(file + ".translated");

@@ -20,9 +20,10 @@ import registry.common.limit.FairScheduler;
  * A TCP connection that shares the CPU fairly with the connections of other clients.
  *
  * <p>Jetty serves a connection for as long as input is available, and serves all ready connections
- * before it polls again. Large headers, pipelined requests or tiny chunks from one client would
- * occupy a thread indefinitely. This class splits the work into short turns, and passes each turn
- * to the {@link RoundRobinQueue} of the selector or, if it runs on a virtual thread, to the {@link
+ * before it polls again. One client could therefore occupy a thread indefinitely with large
+ * headers, pipelined requests or tiny chunks. This class splits a connection's work into short time
+ * slices, called turns. Turns that run on the selector thread are scheduled by the selector's
+ * {@link RoundRobinQueue}. Turns that run on a virtual thread are scheduled by the {@link
  * FairScheduler}.
  */
 final class FairEndPoint extends SocketChannelEndPoint {
@@ -89,7 +90,10 @@ final class FairEndPoint extends SocketChannelEndPoint {
         selectorQueue.add(client, () -> Invocable.invokeNonBlocking(task));
     }
 
-    /** Reports no input once the turn is over, so that Jetty waits for the selector. */
+    /**
+     * Reads from the socket. Once the connection has used up its turn, returns 0 as if no input
+     * were available, so that Jetty yields to the selector.
+     */
     @Override
     public int fill(ByteBuffer buffer) throws IOException {
         Thread current = Thread.currentThread();

@@ -23,17 +23,18 @@ import org.eclipse.jetty.util.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A factory for HTTP/1.1 connections that behave like those of Go's server, on which Consul clients
- * rely.
+ * A factory for HTTP/1.1 connections that behave like those of Go's HTTP server. Consul clients
+ * rely on that behavior.
  *
- * <p>Idle connections stay open indefinitely between requests. {@code Host} values that Jetty would
- * reject are accepted: {@code :8500}, which Go clients send for an address without a host, {@code
- * [127.0.0.1]:8500}, and the empty value. {@link RequestHeaderParser} limits the memory used by
- * large headers.
+ * <p>Idle connections stay open indefinitely between requests. Some {@code Host} values are
+ * accepted even though Jetty would reject them: {@code :8500}, {@code [127.0.0.1]:8500} and the
+ * empty value. Go clients send the first form for an address without a host. {@link
+ * RequestHeaderParser} limits the memory used by large headers.
  */
 final class Http1Connections extends HttpConnectionFactory {
     /**
-     * The compliance mode that disables Jetty's {@code Host} validation, which this class replaces.
+     * The compliance mode that disables Jetty's {@code Host} validation. This class validates the
+     * header itself.
      */
     static final HttpCompliance COMPLIANCE =
             HttpCompliance.RFC7230.with("ANY_HOST", HttpCompliance.Violation.UNSAFE_HOST_HEADER);

@@ -114,7 +114,8 @@ public final class HttpListeners implements AutoCloseable {
         alpn.setDefaultProtocol(http.getProtocol());
         for (String address : https.addresses()) {
             var tls = new SslConnectionFactory(loaded.factory(), alpn.getProtocol());
-            // The customizer would reject requests whose Host does not match the certificate.
+            // Do not add Jetty's SecureRequestCustomizer. It would reject requests whose Host does
+            // not match the certificate.
             tls.setEnsureSecureRequestCustomizer(false);
             var handshakes = new TlsHandshakeMonitor(https.handshakeTimeout());
             tls.addBean(handshakes);
@@ -221,8 +222,9 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * A connector that uses TCP keepalive to detect dead peers. After a response, a connection
-     * resumes reading on the same thread, unless a pipelined request is already buffered.
+     * A connector that uses TCP keepalive to detect dead peers. After a response has been written,
+     * the connection normally resumes reading on the same thread. If a pipelined request is already
+     * buffered, it is queued for fair scheduling instead.
      */
     private static final class TcpConnector extends ServerConnector {
         private final @Nullable Executor inlineExecutor;

@@ -27,8 +27,8 @@ final class RequestHeaderParser extends HttpParser {
             RequestHandler handler, int maxHeaderBytes, HttpCompliance compliance, Object client) {
         super(handler, maxHeaderBytes, compliance);
         this.client = client;
-        // Disable the header cache, which would cost 100 KB per connection from its second request
-        // on.
+        // Disable Jetty's header cache. It would allocate 100 KB for each connection that serves
+        // more than one request.
         setHeaderCacheSize(0);
     }
 

@@ -28,6 +28,8 @@ final class RoundRobinQueue {
     private boolean scheduled;
 
     /**
+     * Creates an empty queue.
+     *
      * @param selector runs a task on the selector's thread, between two polls
      */
     RoundRobinQueue(Executor selector) {

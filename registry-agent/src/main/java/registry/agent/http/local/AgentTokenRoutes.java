@@ -57,8 +57,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     /**
-     * Returns the ACL denials recorded by the leader and by this agent, including requests that
-     * would have been denied.
+     * Returns the ACL denials recorded by the leader and by this agent. The list also includes
+     * requests that were allowed, but would be denied under a default policy of deny.
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Denial>();

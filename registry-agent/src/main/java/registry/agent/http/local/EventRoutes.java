@@ -129,7 +129,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         }
     }
 
-    /** Lists events. With the {@code index} parameter, blocks until the last event changes. */
+    /**
+     * Lists events. With the {@code index} parameter, blocks until a new matching event arrives or
+     * the wait time elapses.
+     */
     private ApiResponse list(ApiRequest request) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         String clientIndex = request.query().first("index");

@@ -129,8 +129,9 @@ final class HostInfo {
     }
 
     /**
-     * Returns the same ID as Consul: the firmware's UUID, which only root can read, or else the
-     * machine ID. The boot ID is the last resort, because it changes with every boot.
+     * Returns the same host ID as Consul. The first choice is the firmware's UUID, but only root
+     * can read it. The second choice is the machine ID. The boot ID is the last resort, because it
+     * changes with every boot.
      */
     static String hostId(Path root) {
         return Stream.of(
@@ -175,7 +176,10 @@ final class HostInfo {
         return whole == 0 ? 0 : part * 100.0 / whole;
     }
 
-    /** Returns a {@code /proc/meminfo} value in bytes, or unchanged if it is a page count. */
+    /**
+     * Returns a {@code /proc/meminfo} value. A size in kB is converted to bytes, and a page count
+     * is returned unchanged.
+     */
     private static long bytes(Map<String, String> info, String name) {
         String text = info.getOrDefault(name, "");
         return number(text) * (text.endsWith("kB") ? 1024 : 1);

@@ -20,8 +20,8 @@ import registry.rpc.acl.Resource;
 
 /**
  * The {@code /v1/operator/keyring} endpoints for the gossip encryption keys, compatible with Consul
- * 1.9.8. There is no separate WAN keyring, so the WAN pool is reported as the LAN pool's servers
- * with the same keys.
+ * 1.9.8. There is no separate WAN keyring. For compatibility, responses include a WAN pool that
+ * consists of the LAN pool's servers and has the same keys.
  */
 record KeyringRoutes(Membership membership, String datacenter) {
     private static final String PATH = "/v1/operator/keyring";

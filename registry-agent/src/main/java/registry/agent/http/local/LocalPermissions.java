@@ -10,8 +10,9 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 
 /**
- * The ACL checks for this agent's services and checks. A service check requires permission on its
- * service, and a node-level check on the node.
+ * The ACL enforcement for this agent's services and health checks. Access to a service's health
+ * check requires permission on that service. Access to a node-level health check requires
+ * permission on the node.
  *
  * @param node the name of this agent's node
  */

@@ -12,8 +12,8 @@ final class LocalStateWatcher {
 
     /**
      * Blocks until {@code changed} returns true, the timeout elapses, or the thread is interrupted.
-     * An interrupt does not throw, so that a client that has half-closed its connection still gets
-     * a response.
+     * On an interrupt, the method returns normally, because a client that has only half-closed its
+     * connection still expects a response.
      *
      * @param watch registers a listener for relevant changes and returns an action that removes it
      */

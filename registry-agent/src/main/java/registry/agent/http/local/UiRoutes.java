@@ -39,7 +39,10 @@ final class UiRoutes {
         return document;
     }
 
-    /** Returns the document, or redirects a URL of Consul's UI to the corresponding page. */
+    /**
+     * Returns the web UI's HTML document. A URL in the format of Consul's UI is redirected to the
+     * corresponding page.
+     */
     ApiResponse serve(ApiRequest request) {
         String rest = request.rest();
         if (!rest.isEmpty()) {

@@ -79,8 +79,8 @@ public final class AclCache {
     private final Authorizer recovery;
 
     /**
-     * Whether the local configuration determines if ACLs are enabled. Otherwise the agent follows
-     * the servers.
+     * Whether the local configuration determines if ACLs are enabled. If false, the agent learns
+     * that from the servers.
      */
     private final boolean configuredLocally;
 
@@ -117,8 +117,8 @@ public final class AclCache {
     }
 
     /**
-     * Starts tracking whether the servers have ACLs enabled, unless the local configuration
-     * determines that.
+     * Starts polling the servers to learn whether ACLs are enabled. Does nothing if the local
+     * configuration determines the setting.
      */
     public void start() {
         if (!configuredLocally) {
@@ -170,9 +170,11 @@ public final class AclCache {
     }
 
     /**
-     * Returns the secret of the request's token, or else the agent's default token, or an empty
-     * string. An oversized secret is truncated instead of rejected, because proxies add large
-     * bearer tokens that must not cause errors while ACLs are disabled.
+     * Returns the token secret to use for a request. This is the secret sent with the request or,
+     * if there is none, the agent's default token, which may be empty.
+     *
+     * <p>An oversized secret is truncated instead of rejected. Some proxies add large bearer
+     * tokens, and those must not cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = RequestTokenParser.parse(query, headers);
@@ -214,7 +216,7 @@ public final class AclCache {
 
     /**
      * Evicts the least recently used tokens while the cache is full. Secrets that the servers have
-     * not confirmed are evicted first, because any client can make them up.
+     * not confirmed are evicted first, because any client can fill the cache with invalid secrets.
      */
     private synchronized void evictIfFull() {
         while (tokens.size() >= MAX_TOKENS) {
@@ -354,7 +356,10 @@ public final class AclCache {
             return authorizer;
         }
 
-        /** Refreshes the token until it is idle, evicted or deleted, or cannot be resolved. */
+        /**
+         * Keeps the token's permissions up to date. Stops when the token becomes idle, is evicted
+         * or deleted, or cannot be resolved.
+         */
         private void refreshLoop() {
             long index = 0;
             try {

@@ -63,8 +63,8 @@ public record ApiRequest(
     }
 
     /**
-     * Returns whether the request may block, either as a blocking query or while its filter waits
-     * to be scheduled.
+     * Returns whether the request may block. This applies to blocking queries, and to requests with
+     * a filter expression because the evaluation may be queued.
      */
     public boolean mayWait() {
         return method.equals("GET")

@@ -103,8 +103,9 @@ public record ReadOptions(
     }
 
     /**
-     * Returns how long a blocking query may wait: the requested time or the default, capped at the
-     * limit, plus up to 1/16 of jitter so that clients do not all return at the same time.
+     * Returns how long a blocking query may wait. The requested time, or the default if none was
+     * requested, is capped at the limit. Random jitter of up to 1/16 of that time is then added, so
+     * that queries do not all return at the same time.
      */
     public static Duration waitTimeWithJitter(
             Duration requested, Duration defaultWait, Duration limit) {

@@ -10,8 +10,9 @@ public final class RequestTokenParser {
     private RequestTokenParser() {}
 
     /**
-     * Returns the secret from the {@code token} parameter, the {@code X-Consul-Token} header or the
-     * bearer token, in that order, or an empty string.
+     * Returns the token secret of a request, or an empty string if there is none. The sources are,
+     * in order of precedence, the {@code token} parameter, the {@code X-Consul-Token} header and
+     * the bearer token.
      */
     public static String parse(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = query.first("token");

@@ -31,14 +31,16 @@ public final class RequiredPermission {
     }
 
     /**
-     * Requires read access to a resource. A named resource is checked with this agent's node name.
+     * Requires read access to a resource. If the resource type has names, the permission is checked
+     * for this agent's node name.
      */
     public static RequiredPermission read(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.READ);
     }
 
     /**
-     * Requires write access to a resource. A named resource is checked with this agent's node name.
+     * Requires write access to a resource. If the resource type has names, the permission is
+     * checked for this agent's node name.
      */
     public static RequiredPermission write(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.WRITE);

@@ -6,8 +6,8 @@ import registry.rpc.RouteFlag;
 /**
  * An entry in the {@link RouteTable}.
  *
- * @param path an exact path, a prefix if it ends with a slash, or a pattern with one {@code *}
- *     wildcard
+ * @param path the path to match. It is a prefix if it ends with a slash, a pattern if it contains
+ *     one {@code *} wildcard, and otherwise an exact path.
  * @param permission the permission that the request's token must have
  */
 public record Route(

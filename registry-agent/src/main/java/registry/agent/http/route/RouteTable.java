@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 import registry.rpc.RouteFlag;
 
 /**
- * The table of all routes. As in Go's {@code ServeMux}, an exact match takes precedence over the
- * longest matching prefix. A {@code *} in a path matches any non-empty name, including slashes, and
- * such a pattern takes precedence over a prefix.
+ * The table of all routes. An exact match takes precedence over a wildcard pattern, and a pattern
+ * takes precedence over a prefix. As in Go's {@code ServeMux}, the longest matching prefix wins.
+ * The wildcard {@code *} matches any non-empty string, including one with slashes.
  */
 public final class RouteTable {
     private static final List<String> METHOD_ORDER = List.of("GET", "POST", "PUT", "DELETE");

@@ -279,7 +279,10 @@ class GossipSocketsTest {
         return recorded.toByteArray();
     }
 
-    /** The JGroups acceptor alone would block for two seconds on each silent client. */
+    /**
+     * Clients that connect and send nothing must not delay other connections. Without the
+     * concurrent handshake, the JGroups acceptor would block for two seconds on each of them.
+     */
     @Test
     void silentClientsDoNotBlockOtherConnections() throws Exception {
         for (Keyring ring : List.of(keyring(KEY_ONE), Keyring.off())) {
@@ -323,7 +326,10 @@ class GossipSocketsTest {
         return socket;
     }
 
-    /** The kernel completes the TCP handshake even if the peer process is frozen. */
+    /**
+     * The kernel completes the TCP handshake even if the peer process is frozen, so the gossip
+     * handshake needs its own timeout.
+     */
     @Test
     void connectTimesOutWhenPeerIsFrozen() throws Exception {
         try (var frozen = new ServerSocket(0, 5, LOOPBACK)) {

@@ -32,8 +32,8 @@ class FairEndPointTest {
                             accepted, null, key, null, new RoundRobinQueue(_ -> {}), _ -> {});
 
             assertThat(endPoint.fill(BufferUtil.allocate(1))).isEqualTo(1);
-            // Reading one byte per poll cannot exhaust the input, so a result of 0 means that the
-            // turn has ended.
+            // The test reads only one byte per attempt, so input is always available. A result of
+            // 0 therefore means that the connection's time slice has ended.
             await().atMost(20, SECONDS).until(() -> endPoint.fill(BufferUtil.allocate(1)) == 0);
 
             endPoint.onSelected();

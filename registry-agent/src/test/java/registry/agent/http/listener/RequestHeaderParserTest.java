@@ -25,7 +25,10 @@ class RequestHeaderParserTest {
                             (proxy, method, arguments) ->
                                     method.getReturnType() == boolean.class ? false : null);
 
-    /** A header cache would take 100 KB for each of thousands of persistent connections. */
+    /**
+     * Jetty's header cache takes 100 KB per connection, which is too much with thousands of
+     * persistent connections.
+     */
     @Test
     void doesNotCacheHeaderFields() throws Exception {
         var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, "");

@@ -64,7 +64,9 @@ class EventRoutesTest {
         assertThat(matches(ID, "x", "", "p|" + "x".repeat(600), "", name)).isFalse();
     }
 
-    /** A stored malformed event would break every later list request. */
+    /**
+     * A malformed event must not be stored, because it would make every later list request fail.
+     */
     @Test
     void ignoresMalformedEvents() {
         assertThat(matches("e1", "x", "", "", "", "web")).isFalse();

@@ -25,10 +25,10 @@ import registry.server.health.summary.HealthMessages.Fault;
 import registry.server.state.Keys;
 
 /**
- * The last status report that a registry-haproxy process published in the KV store.
+ * The last status report that a registry-haproxy process published in the KV store. All components
+ * except {@code reporting} are fields of the report.
  *
- * @param reporting whether the process still holds the lock on the key of its report; the other
- *     components are fields of the report
+ * @param reporting whether the process still holds the lock on its report's key
  */
 record HaproxyReport(
         boolean reporting,
@@ -40,7 +40,7 @@ record HaproxyReport(
         boolean serving,
         Map<String, Instant> expiringCertificates,
         List<Backend> services) {
-    /** The age at which an abandoned report no longer counts as a problem. */
+    /** The age at which the last report of a stopped process no longer counts as a problem. */
     private static final Duration MAX_REPORT_AGE = Duration.ofDays(1);
 
     /** The time that HAProxy may be out of sync before this counts as a problem. */
@@ -144,7 +144,8 @@ record HaproxyReport(
             boolean isLocal = backend.datacenter().isEmpty();
             Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
             if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
-                continue; // The service itself is reported as down, or a backup is serving it.
+                continue; // Skip the backend: the service is already reported as down, or a backup
+                          // is serving it.
             }
             if (backend.up() == 0 && !backend.stale()) {
                 unavailable.add(

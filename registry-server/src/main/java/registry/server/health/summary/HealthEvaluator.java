@@ -69,8 +69,8 @@ final class HealthEvaluator {
     static final int DOWN_FAILURE_PERCENT = 90;
 
     /**
-     * The service under which the servers are registered. It is evaluated only on request, because
-     * {@link Servers} already covers the servers' health.
+     * The name of the service under which the servers are registered. This service is evaluated
+     * only if the request names it, because {@link Servers} already covers the servers' health.
      */
     private static final String CONSUL_SERVICE = "consul";
 
@@ -131,13 +131,16 @@ final class HealthEvaluator {
     private final Map<String, Finding> services = new TreeMap<>();
 
     /**
-     * The services affected by each node: those with an instance whose problem is caused by a node
-     * check.
+     * The names of the affected services, by node. A service is affected if a node check causes the
+     * problem of one of its instances.
      */
     private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
 
     /**
-     * @param unreachableHosts the failed members whose host does not respond either
+     * Creates an evaluator and evaluates each service.
+     *
+     * @param unreachableHosts the names of failed members whose host is unreachable too, as opposed
+     *     to members where only the agent has stopped
      * @param requestedService a service to include even if it is healthy, or an empty string
      */
     HealthEvaluator(
@@ -312,7 +315,10 @@ final class HealthEvaluator {
                 : flappingChanges.getOrDefault(Keys.join(check.node(), check.checkId()), List.of());
     }
 
-    /** Returns the first of the worst checks, or null if all are passing and none is flapping. */
+    /**
+     * Returns the most severe check, or the first one if several are equally severe. Returns null
+     * if all checks are passing and none is flapping.
+     */
     private @Nullable HealthCheck worstCheck(Collection<HealthCheck> checks) {
         return checks.stream()
                 .filter(check -> condition(check) != CheckSeverity.NONE)
@@ -358,8 +364,8 @@ final class HealthEvaluator {
                         : HealthMessages.failingRequests(name, health, failed);
         Instant since = problemStart(health, checksByInstance);
         int total = conditions.size();
-        // Suppress the service's problem if only node checks cause it, because the problems of
-        // those nodes already mention the service.
+        // Suppress the service's problem if it is caused only by node checks. The problems
+        // reported for those nodes already mention the service.
         boolean suppressed =
                 failed == null
                         && backups.isEmpty()
@@ -379,8 +385,9 @@ final class HealthEvaluator {
     }
 
     /**
-     * Returns the check that explains why an instance is not healthy. This is its worst check,
-     * unless the instance was already critical when its node became unreachable.
+     * Returns the check that explains why an instance is not healthy. This is normally its worst
+     * check. If a service check was already critical before the node became unreachable, that check
+     * is returned instead.
      */
     private HealthCheck originalCause(HealthCheck worst, List<HealthCheck> checks) {
         Instant nodeFailure = worst.since();
@@ -527,8 +534,8 @@ final class HealthEvaluator {
                         worst.since(),
                         0,
                         0,
-                        // An unavailable server is already reported in the problem about the
-                        // servers.
+                        // Suppress this problem if the node is an unavailable server and no
+                        // service is affected. The servers' problem already reports it.
                         affected.isEmpty() && servers.unavailable().containsKey(name),
                         List.of(cause)));
     }

@@ -33,8 +33,9 @@ final class HealthMessages {
                     .withZone(ZoneOffset.UTC);
 
     /**
-     * A problem with an HAProxy, and the text that follows "HAProxy on NODE". {@code registry why}
-     * recognizes the messages that list services by the phrases "instance of" and "catalog:".
+     * A type of HAProxy problem, with the message text that follows "HAProxy on NODE". {@code
+     * registry why} searches for the phrases "instance of" and "catalog:" to find the messages that
+     * list services, so keep these phrases.
      */
     enum Fault {
         HOST_UNREACHABLE("is unreachable: its host does not respond"),
@@ -168,7 +169,7 @@ final class HealthMessages {
         return problem + (effects.isEmpty() ? "" : ": " + String.join("; ", effects));
     }
 
-    /** Describes servers that have no leader or at least one unavailable voter. */
+    /** Describes the state of the servers when there is no leader or a voter is unavailable. */
     static String servers(Servers servers) {
         int voters = servers.voters();
         int available = voters - servers.unavailable().size();
@@ -254,9 +255,9 @@ final class HealthMessages {
     }
 
     /**
-     * Returns the suggested action for a failing check, or "" if there is none, as for a TTL check.
-     * The {@code registry} and {@code curl} commands take their ACL token from {@code
-     * CONSUL_HTTP_TOKEN}.
+     * Returns the suggested action for a failing check, or "" if there is none (for example, for a
+     * TTL check). The suggested {@code registry} and {@code curl} commands take their ACL token
+     * from {@code CONSUL_HTTP_TOKEN}.
      */
     static String remediation(HealthCheck check) {
         String id = check.checkId();
@@ -308,8 +309,8 @@ final class HealthMessages {
     }
 
     /**
-     * Returns the service of a backend and, if known, why it has no available instance, such as
-     * "web (n1/web is down: can't connect)".
+     * Returns the service name of a backend that has no available instance, followed by the reason
+     * if it is known. For example: "web (n1/web is down: can't connect)".
      */
     static String unavailableBackend(Backend backend, boolean isRegistered) {
         if (!isRegistered) {

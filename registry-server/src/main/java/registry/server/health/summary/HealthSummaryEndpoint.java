@@ -107,6 +107,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private record Made(long index, Instant time, HealthSummary summary) {}
 
     /**
+     * Creates the endpoint without starting its background thread.
+     *
      * @param otherProblems supplies problems from other parts of the server, such as ACL
      *     replication
      */
@@ -189,8 +191,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     /**
      * Records the start time of new problems and forgets resolved ones.
      *
-     * @param now null in the first evaluation of a new leader, which cannot know when the existing
-     *     problems started
+     * @param now the start time to record. It is null in a new leader's first evaluation, because
+     *     the leader cannot know when the existing problems started.
      */
     private void updateFirstSeen(HealthSummary summary, @Nullable Instant now) {
         var times = new HashMap<String, @Nullable Instant>();
@@ -266,7 +268,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
                 updateFirstSeen(summary, leaderSince == null ? null : now);
                 leaderSince = leaderSince == null ? now : leaderSince;
-                // Log a message only after two consecutive evaluations, to skip transient problems.
+                // Log a message only if two consecutive evaluations produce it, to skip transient
+                // problems.
                 if (summary.message().equals(previousMessage)
                         && !summary.message().equals(loggedMessage)) {
                     loggedMessage = summary.message();

@@ -25,8 +25,8 @@ import registry.rpc.membership.MembershipView.Peer;
  */
 final class MemberFindings {
     /**
-     * A certificate is reported in the last tenth of its lifetime, but at most this long before it
-     * expires.
+     * The maximum advance warning for an expiring certificate. A certificate is reported during the
+     * last tenth of its lifetime or during this period, whichever is shorter.
      */
     private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
 

@@ -345,8 +345,8 @@ class HealthEvaluatorTest {
     }
 
     /**
-     * HAProxy keeps serving without registry-haproxy, so it is down only if its host is unreachable
-     * or its last report says so.
+     * HAProxy keeps serving when registry-haproxy stops. It is therefore reported as down only if
+     * its host is unreachable or the last report said that it was not serving.
      */
     @ParameterizedTest
     @CsvSource(
