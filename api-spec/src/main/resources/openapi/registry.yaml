@@ -77,7 +77,7 @@ paths:
       description: |-
         Writes a node and, optionally, a service instance and checks directly to the catalog in one atomic operation.
         Use it for external services. On a node that runs an agent, use `PUT /v1/agent/service/register` instead,
-        because the agent removes catalog entries that it does not know.
+        because the agent removes its node's catalog entries that were not registered with it.
 
         Required ACL: `node:write`; `service:write` to register a service or a service check.
       parameters:
@@ -654,7 +654,7 @@ paths:
         - name: elections
           in: query
           allowEmptyValue: true
-          description: Also returns leader elections, regardless of the other filters. A cluster with a single server records none.
+          description: Also returns leader elections, regardless of the other filters. A single-server cluster records no elections.
           schema: {type: string}
         - name: limit
           in: query
@@ -788,7 +788,7 @@ paths:
       tags: [kv]
       summary: Read a key or prefix
       description: |-
-        Returns a list that contains the key. With `recurse`, returns all keys under the prefix. With `keys`, returns
+        Returns a list with one entry, the requested key. With `recurse`, returns all keys under the prefix. With `keys`, returns
         only the key names. With `raw`, returns the value itself as `text/plain`.
 
         Required ACL: `key:read`; `key:list` for `recurse` and `keys` if `acl.enable_key_list_policy` is set.
@@ -906,8 +906,8 @@ paths:
       tags: [agent]
       summary: Check readiness
       description: |-
-        Reports whether the agent is ready, for readiness probes. A server is ready when it knows the leader, is a voter,
-        and has caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
+        Reports whether the agent is ready, for readiness probes. A server is ready when it is a voter that knows the leader.
+        It must also have caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
         server that knows the leader. No token is required. Not in Consul.
       responses:
         '200':
@@ -1023,8 +1023,8 @@ paths:
       tags: [agent]
       summary: Enable or disable node maintenance mode
       description: |-
-        A node in maintenance mode has a critical check, which removes all of its service instances from DNS and
-        HAProxy. The mode persists across restarts.
+        A node in maintenance mode has a critical check. As a result, all of its service instances are removed from DNS
+        and HAProxy. The mode persists across restarts.
 
         Required ACL: `node:write`.
       parameters:
@@ -1207,8 +1207,8 @@ paths:
       tags: [agent]
       summary: Enable or disable service maintenance mode
       description: |-
-        An instance in maintenance mode has a critical check, which removes it from DNS and HAProxy. The mode persists
-        across restarts.
+        An instance in maintenance mode has a critical check and is therefore removed from DNS and HAProxy. The mode
+        persists across restarts.
 
         Required ACL: `service:write`.
       parameters:
@@ -2051,8 +2051,7 @@ paths:
       summary: List recent events
       description: |-
         Returns the last 256 events that this agent received, oldest first. The index is derived from the ID of the
-        latest event, so it does not increase monotonically. A blocking query returns when a different event is the
-        latest.
+        latest event, so it does not increase monotonically. A blocking query returns when the latest event changes.
 
         Required ACL: `event:read`.
       parameters:
@@ -2118,7 +2117,7 @@ paths:
         - $ref: '#/components/parameters/pretty'
         - name: stale
           in: query
-          description: Allows a response without a leader, from the configuration that the responding server knows.
+          description: Allows a response even if there is no leader. The responding server returns its own copy of the configuration.
           schema: {type: string}
       responses:
         '200':
@@ -2867,8 +2866,8 @@ paths:
       tags: [acl]
       summary: List recent ACL denials
       description: |-
-        Not in Consul. Returns the requests that were denied, or that `default_policy = "deny"` would have denied, as
-        recorded by the leader and by this agent since they started.
+        Not in Consul. Returns the requests that were denied, and those that `default_policy = "deny"` would have denied.
+        The list contains the requests that the leader and this agent have recorded since they started.
 
         Required ACL: `acl:read`.
       responses:
@@ -2913,7 +2912,8 @@ paths:
       tags: [acl]
       summary: Create an auth method
       description: |-
-        Replaces an auth method that has the same name. The first auth method raises the cluster to feature level 2.
+        If an auth method with the same name exists, it is replaced. Creating the first auth method raises the cluster's
+        required feature level to 2, so all servers must support that level.
 
         Required ACL: `acl:write`.
       requestBody:
@@ -2980,7 +2980,7 @@ paths:
       tags: [acl]
       summary: Delete an auth method
       description: |-
-        Also deletes its binding rules and all tokens that its logins created. Returns `true` even if the auth method does not exist.
+        Also deletes its binding rules and all tokens that were created by logging in with it. Returns `true` even if the auth method does not exist.
 
         Required ACL: `acl:write`.
       responses:
@@ -3103,7 +3103,8 @@ paths:
       summary: Log in with a JWT
       description: |-
         Verifies a JWT and creates a token with the permissions of all matching binding rules. Returns 403 if the JWT is invalid or
-        the rules grant nothing. The body is limited to 32 KiB. One JWT can have 256 tokens at a time, and one auth method 20,000.
+        the rules grant nothing. The body is limited to 32 KiB.
+        At most 256 tokens per JWT and 20,000 tokens per auth method can exist at a time.
 
         Required ACL: none.
       requestBody:
@@ -3126,7 +3127,7 @@ paths:
       tags: [acl]
       summary: Log out
       description: |-
-        Deletes the request's own token, which must have been created by a login.
+        Deletes the token that the request was made with. The token must have been created by a login.
 
         Required ACL: none.
       responses:
@@ -3165,7 +3166,7 @@ paths:
       operationId: aclAuthorize
       tags: [acl]
       summary: Check the permissions of the current token
-      description: Reports whether the request's token has each of up to 64 permissions.
+      description: Checks up to 64 permissions and reports whether the request's token has each one.
       requestBody:
         content:
           application/json:
@@ -3555,7 +3556,7 @@ components:
       in: query
       description: |-
         Maximum duration of a blocking query, such as `10s`. It is capped at `max_query_time` (10 minutes by default),
-        and up to one sixteenth is added as jitter.
+        and up to one sixteenth of the duration is added as jitter.
       schema: {type: string, default: 5m}
     stale:
       name: stale
@@ -3730,7 +3731,7 @@ components:
       schema: {type: string, enum: [leader, consistent, stale]}
   responses:
     BadRequest:
-      description: A parameter or the request body is invalid.
+      description: The request is invalid. The response body states the reason.
       content:
         text/plain:
           schema: {type: string}
@@ -3793,7 +3794,7 @@ components:
           Datacenters:
             type: array
             items: {type: string}
-            description: Datacenters in which it applies. Empty means all datacenters.
+            description: Datacenters in which the permissions apply. An empty list means all datacenters.
     AclNodeIdentities:
       type: array
       description: Node identities. Each grants the permissions that the agent on one node needs.
@@ -3819,7 +3820,7 @@ components:
           Datacenters:
             type: array
             items: {type: string}
-            description: Datacenters in which it applies. Empty means all datacenters.
+            description: Datacenters in which the permissions apply. An empty list means all datacenters.
     AclToken:
       type: object
       description: An ACL token. Empty lists are omitted from responses.
@@ -3844,7 +3845,7 @@ components:
         ModifyIndex: {type: integer, description: Raft index of the object's last change.}
     AclAuthMethod:
       type: object
-      description: A trusted issuer of JWTs, whose holders can log in to obtain a token.
+      description: A trusted issuer of JWTs. A client with a JWT from this issuer can log in to obtain an ACL token.
       properties:
         Name: {type: string, description: 'Up to 128 letters, digits, hyphens and underscores. Case-insensitive.'}
         Type: {type: string, description: Must be `jwt`.}
@@ -3868,7 +3869,7 @@ components:
         JWTSupportedAlgs:
           type: array
           items: {type: string}
-          description: Accepted algorithms among RS, PS and ES with 256, 384 or 512 bits. The default is `RS256`.
+          description: Signature algorithms to accept. The RS, PS and ES families are supported, each with 256, 384 or 512 bits. The default is `RS256`.
         BoundIssuer: {type: string, description: Required value of the claim `iss`.}
         BoundAudiences:
           type: array
@@ -3887,7 +3888,7 @@ components:
         ClockSkewLeeway: {type: string, description: Tolerated clock difference. The default is `60s`. A negative value disables it.}
     AclBindingRule:
       type: object
-      description: A rule that grants permissions to the logins of an auth method.
+      description: A rule that grants permissions to clients that log in with an auth method.
       properties:
         ID: {type: string}
         Description: {type: string, description: A human-readable description.}
@@ -3923,7 +3924,7 @@ components:
         Datacenters:
           type: [array, 'null']
           items: {type: string}
-          description: Datacenters in which it applies. Empty means all datacenters.
+          description: Datacenters in which the permissions apply. An empty list means all datacenters.
         Hash: {type: string, description: Hash of the object's content.}
         CreateIndex: {type: integer, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, description: Raft index of the object's last change.}
@@ -3997,7 +3998,7 @@ components:
           type: integer
           format: int64
           description: |-
-            Time in nanoseconds during which the session's locks cannot be acquired again after it is invalidated.
+            Time in nanoseconds during which the session's locks cannot be acquired again after the session is invalidated.
         Behavior:
           type: string
           enum: [release, delete]
@@ -4066,7 +4067,7 @@ components:
             Check: {$ref: '#/components/schemas/HealthCheck'}
     TxnResult:
       type: object
-      description: The outcome of a transaction. Only a read-only transaction has fields other than `Results` and `Errors`.
+      description: The outcome of a transaction. Fields other than `Results` and `Errors` are present only for read-only transactions.
       properties:
         Results:
           type: [array, 'null']
@@ -4102,7 +4103,7 @@ components:
             - type: integer
               format: int64
           description: |-
-            Time during which the session's locks cannot be acquired again after it is invalidated. Defaults to `15s`.
+            Time during which the session's locks cannot be acquired again after the session is invalidated. Defaults to `15s`.
             A number below 1000 is read as seconds, and a larger number as nanoseconds.
         Behavior:
           type: string
@@ -4357,7 +4358,7 @@ components:
         SessionName: {type: string}
         AliasNode:
           type: string
-          description: Node whose health an alias check mirrors, or the node of `AliasService`.
+          description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
         AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
         TTL:
           type: string
@@ -4401,7 +4402,7 @@ components:
         Services: {type: integer, description: Number of services.}
         Totals:
           type: [object, 'null']
-          description: The size of the cluster, as far as the token may read it. `null` if the agent cannot reach a server.
+          description: Counts for the cluster, limited to what the token may read. `null` if the agent cannot reach a server.
           properties:
             Instances: {type: integer, description: Number of service instances.}
             PassingInstances: {type: integer, description: Number of instances whose checks are all passing and not flapping.}
@@ -4418,7 +4419,7 @@ components:
               Kind:
                 type: string
                 enum: [servers, service, haproxy, node]
-                description: Service kind. Empty for a regular service.
+                description: Kind of component that the problem affects.
               Name: {type: string, description: Name of the affected service or node. Empty for the servers.}
               Message: {type: string, description: A one-sentence description of the problem.}
               Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started.}
@@ -4441,7 +4442,7 @@ components:
                     Changes:
                       type: integer
                       description: |-
-                        Number of status changes in the last minute if the check is flapping, and otherwise 0.
+                        Number of status changes in the last minute. The value is 0 unless the check is flapping.
                     Instances: {type: array, items: {type: string}, description: IDs of the affected instances.}
                     Remediation: {type: string, description: A suggested next step. Empty if there is none.}
                 description: Up to five checks that cause the problem, ordered by the number of affected instances.
@@ -4464,7 +4465,7 @@ components:
         Node: {type: string}
         CheckID:
           type: string
-          description: ID of the check. Empty if a service instance was registered or deregistered, and `_leader_election` if `Node` was elected leader. No check can be registered with that ID.
+          description: ID of the check. Empty if a service instance was registered or deregistered. The reserved ID `_leader_election` means that `Node` was elected leader. No check can be registered with that ID.
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}
@@ -4472,7 +4473,6 @@ components:
         To: {type: string, description: New status. Empty if the check or instance was removed.}
         Output:
           type: string
-          at most 256 characters; of a maintenance its reason: null
           description: First line of the check's output, truncated to 256 characters, or the reason for maintenance.
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
@@ -4611,11 +4611,11 @@ components:
         AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
         AliasNode:
           type: string
-          description: Node whose health an alias check mirrors, or the node of `AliasService`.
+          description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
         SuccessBeforePassing: {type: integer, description: Consecutive successes before the check becomes passing.}
-        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check becomes warning.}
+        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
         DeregisterCriticalServiceAfter:
           type: string
@@ -4659,11 +4659,11 @@ components:
         AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
         AliasNode:
           type: string
-          description: Node whose health an alias check mirrors, or the node of `AliasService`.
+          description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
         SuccessBeforePassing: {type: integer, description: Consecutive successes before the check becomes passing.}
-        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check becomes warning.}
+        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
         DeregisterCriticalServiceAfter:
           type: string
