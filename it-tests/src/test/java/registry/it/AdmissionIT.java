@@ -36,6 +36,7 @@ final class AdmissionIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final byte RAFT_PROTOCOL = 1;
     private static final byte RPC_PROTOCOL = 2;
+    private static final byte FEATURE_LEVEL = 1;
 
     private static Certificates certificates;
 
@@ -191,7 +192,8 @@ final class AdmissionIT {
                                     protocol,
                                     cluster,
                                     "peer",
-                                    ""));
+                                    "",
+                                    FEATURE_LEVEL));
             return socket.getInputStream().read() >= 0;
         } catch (SSLException | SocketException rejected) {
             return false;
