@@ -110,7 +110,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     /**
-     * Returns how long a server may itself wait for a leader during one attempt, or 0 for no wait.
+     * Returns how long a server may wait for a leader in each attempt, or 0 for no wait.
      * If there are other servers, keep this below {@link #LEADER_WAIT_TIMEOUT_MILLIS} to leave time
      * to try one of them.
      */

@@ -126,6 +126,7 @@ class ExtremeValuesTest {
                     // These need a signed JWT. LoginTest covers them.
                     "POST /v1/acl/login",
                     "POST /v1/acl/logout",
+                    // These are the catch-all routes for unsupported ACL endpoints.
                     "GET /v1/acl/",
                     "PUT /v1/acl/",
                     "POST /v1/acl/",

@@ -251,8 +251,8 @@ public final class ConsulMigration {
             lastEntry = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
-                "Consul server state was NOT imported because the cluster has several "
-                        + "servers: path={} last_entry=\"{}\"; on the server with the highest "
+                "Consul server state was NOT imported because this server is not the only "
+                        + "server or did not become the leader: path={} last_entry=\"{}\"; on the server with the highest "
                         + "term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),
                 lastEntry,

@@ -302,7 +302,8 @@ public final class GossipMembership implements Membership {
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
-            close(); // This releases the port in case the channel has bound it.
+            // Release the port first, in case the channel has already bound it.
+            close();
             checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);
         }

@@ -343,7 +343,7 @@ final class CatalogSync implements AutoCloseable {
             // Poll instead of watching. The index of an unknown node changes whenever any node
             // registers, and many nodes may register at the same time.
             nextFullSyncNanos = System.nanoTime() + RETRY_DELAY.toNanos();
-            log.debug("anti-entropy did not find this node in the catalog, will poll");
+            log.debug("node not found in catalog, will retry anti-entropy sync");
             return groups;
         }
         nextFullSyncNanos =

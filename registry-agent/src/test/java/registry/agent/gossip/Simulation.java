@@ -41,8 +41,7 @@ final class Simulation {
     private static final int MAX_SEEDS = 10;
 
     /**
-     * The period after an observer receives a message from a node, during which the observer must
-     * not mark that node as failed.
+     * How long after a message from a node an observer must not mark the node as failed.
      */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 

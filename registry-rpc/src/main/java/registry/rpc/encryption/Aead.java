@@ -43,7 +43,7 @@ final class Aead {
             init(Cipher.DECRYPT_MODE, counter, associated);
             return cipher.doFinal(sealed, offset, length);
         } catch (GeneralSecurityException e) {
-            return null; // The cipher also rejects a repeated nonce.
+            return null;
         }
     }
 

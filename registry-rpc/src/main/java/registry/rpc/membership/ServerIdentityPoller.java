@@ -67,7 +67,7 @@ public final class ServerIdentityPoller implements AutoCloseable {
         this.onChange = onChange;
     }
 
-    /** Returns the protocol with which a server responds to identity requests. */
+    /** Returns the server side of the identity protocol. */
     public static Protocol service(String nodeId, Supplier<ServerIdentity> identity) {
         return protocol(nodeId, request -> request.reply(Json.write(identity.get())));
     }
