@@ -110,9 +110,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     /**
-     * Returns how long a server may wait for a leader in each attempt, or 0 for no wait.
-     * If there are other servers, keep this below {@link #LEADER_WAIT_TIMEOUT_MILLIS} to leave time
-     * to try one of them.
+     * Returns how long a server may wait for a leader in each attempt, or 0 for no wait. If there
+     * are other servers, keep this below {@link #LEADER_WAIT_TIMEOUT_MILLIS} to leave time to try
+     * one of them.
      */
     protected abstract int maxServerLeaderWaitMillis();
 

@@ -40,9 +40,7 @@ final class Simulation {
     /** The number of member addresses that a node has in its configuration or its member file. */
     private static final int MAX_SEEDS = 10;
 
-    /**
-     * How long after a message from a node an observer must not mark the node as failed.
-     */
+    /** How long after a message from a node an observer must not mark the node as failed. */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
     /** The time that a refutation needs to reach all nodes, even with packet loss. */

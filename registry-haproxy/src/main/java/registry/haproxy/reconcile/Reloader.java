@@ -326,7 +326,8 @@ public final class Reloader {
 
     /**
      * Returns whether the reload failed. Normally the master's failure count increases. HAProxy 3.2
-     * does not increase it for consecutive failures, so the reload also counts as failed if the master lists no current worker.
+     * does not increase it for consecutive failures, so the reload also counts as failed if the
+     * master lists no current worker.
      */
     private static boolean hasFailed(MasterCli.Processes processes, Pending reload, long now) {
         return processes.failed() > reload.failedBefore()

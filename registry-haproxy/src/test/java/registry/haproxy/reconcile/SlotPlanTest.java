@@ -211,7 +211,10 @@ class SlotPlanTest {
                 .containsExactly("shutdown sessions server web/srv1");
     }
 
-    /** A separate command enables the server, because HAProxy 2.6 never sends traffic to a server that was added with "enabled". */
+    /**
+     * A separate command enables the server, because HAProxy 2.6 never sends traffic to a server
+     * that was added with "enabled".
+     */
     @Test
     void addsDynamicServerWithAllOptions() {
         SlotPlan plan = dynamic(List.of(instance(1), instance(2)), List.of(ready(1, 1)));

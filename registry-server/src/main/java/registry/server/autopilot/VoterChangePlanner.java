@@ -99,7 +99,7 @@ record VoterChangePlanner(
                             && !aliveVoters.contains(raftId)) {
                 leaving.add(
                         raftId); // A voter that still responds to the leader is not removed just
-                                 // because gossip reports that it has
+                // because gossip reports that it has
                 // left.
             } else if (state == State.ALIVE) {
                 alive.add(raftId);

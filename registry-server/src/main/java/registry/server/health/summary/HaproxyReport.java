@@ -145,7 +145,7 @@ record HaproxyReport(
             Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
             if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
                 continue; // Skip the backend: the service is already reported as down, or a backup
-                          // is serving it.
+                // is serving it.
             }
             if (backend.up() == 0 && !backend.stale()) {
                 unavailable.add(
