@@ -112,7 +112,12 @@ final class HaproxyChangeIT {
     void replacesOutdatedReportAfterAgentRestart() throws Exception {
         RegistryClient registry = site.agent().client();
         String reports = "/v1/kv/registry-haproxy/?recurse";
-        JsonNode report = Json.tree(registry.get(reports, TIMEOUT).body()).path(0);
+        JsonNode report =
+                Awaitility.await()
+                        .atMost(TIMEOUT)
+                        .until(
+                                () -> Json.tree(registry.get(reports, TIMEOUT).body()).path(0),
+                                entry -> entry.has("Session"));
         String key = "/v1/kv/" + report.path("Key").asText();
         String session = report.path("Session").asText();
         HaproxyEnvironment.await(
