@@ -48,7 +48,7 @@ help: ## list the targets
 build: $(STAMP) ## build the distribution in target/registry
 
 $(STAMP): $(SOURCES)
-	@$(if $(PACKAGED),:,echo "building (about a minute; the first build also downloads 200 MB)")
+	@$(if $(PACKAGED),:,echo "building (a few minutes; the first build also downloads 200 MB)")
 	@$(if $(PACKAGED),:,$(MVN) -pl $(subst $(eval ) ,$(comma),$(MODULES)) package -Dmaven.test.skip=true $(NO_UNIT_TESTS))
 	@sh dev/dist.sh $(HOME_DIR)
 	@$(if $(filter no,$(AOT)),:,echo "creating the AOT caches (about 15 seconds)")
@@ -68,7 +68,7 @@ test-programs:
 	@sh dev/test-programs.sh
 
 check: ## run the format check, static analysis and unit tests
-	@$(if $(T),:,echo "compiling and running the unit tests: about eight minutes on two cores")
+	@$(if $(T),:,echo "compiling and running the unit tests: about ten minutes on two cores")
 	@$(if $(T),,$(MVN:-T1=-T2) $(ONLY) spotless:check package -DskipTests -Dcyclonedx.skip $(NO_UNIT_TESTS))
 	@$(MVN) $(ONLY) $(if $(T),spotless:check) package $(TEST)
 
@@ -77,7 +77,7 @@ unit: ## run one unit test quickly, without static analysis: T=KvEndpointTest or
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about ten minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## run the long randomized tests

@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Predicate;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
@@ -40,6 +41,7 @@ final class HaproxyChangeIT {
 
     @Test
     void keepsServingDuringRegistryOutage() {
+        String oldSession = awaitReport(_ -> true).path("Session").asText();
         ChangeScenarios.OutageResult outage =
                 new ChangeScenarios(site).registryOutage(RATE, Duration.ofSeconds(3));
         System.out.println("HAProxy: " + outage);
@@ -50,6 +52,8 @@ final class HaproxyChangeIT {
                 .as("backends still served during the outage")
                 .isEqualTo(HaproxyEnvironment.BACKENDS);
         assertThat(outage.catchUpMillis()).isLessThan(MAX_DELAY_MILLIS);
+        // The restarted controller takes the report over from its predecessor's session.
+        awaitReport(session -> !session.equals(oldSession));
     }
 
     @Test
@@ -111,13 +115,7 @@ final class HaproxyChangeIT {
     @Test
     void replacesOutdatedReportAfterAgentRestart() throws Exception {
         RegistryClient registry = site.agent().client();
-        String reports = "/v1/kv/registry-haproxy/?recurse";
-        JsonNode report =
-                Awaitility.await()
-                        .atMost(TIMEOUT)
-                        .until(
-                                () -> Json.tree(registry.get(reports, TIMEOUT).body()).path(0),
-                                entry -> entry.has("Session"));
+        JsonNode report = awaitReport(_ -> true);
         String key = "/v1/kv/" + report.path("Key").asText();
         String session = report.path("Session").asText();
         HaproxyEnvironment.await(
@@ -131,6 +129,18 @@ final class HaproxyChangeIT {
                 .atMost(TIMEOUT)
                 .until(() -> registry.get(key + "?raw", TIMEOUT).text().contains("inSync"));
         assertThat(registry.get(key, TIMEOUT).text()).contains(session);
+    }
+
+    /** Waits until a matching session holds the controller's report, and returns its KV entry. */
+    private static JsonNode awaitReport(Predicate<String> session) {
+        String reports = "/v1/kv/registry-haproxy/?recurse";
+        return Awaitility.await()
+                .atMost(TIMEOUT)
+                .until(
+                        () -> Json.tree(site.agent().client().get(reports, TIMEOUT).body()).path(0),
+                        entry ->
+                                entry.has("Session")
+                                        && session.test(entry.get("Session").asText()));
     }
 
     private static void register(Instance instance, String service, String tag) {
