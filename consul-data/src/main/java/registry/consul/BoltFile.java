@@ -155,7 +155,11 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         long overflow = Integer.toUnsignedLong(read(file, path, offset, PAGE_HEADER).getInt(12));
         long length = (overflow + 1) * meta.pageSize;
         if (length > MAX_PAGE_BYTES) {
-            throw new IOException(path + " is corrupt: a page has " + length + " bytes");
+            throw new IOException(
+                    path
+                            + " is corrupt: a page header specifies an invalid length of "
+                            + length
+                            + " bytes");
         }
         return read(file, path, offset, (int) length);
     }

@@ -178,7 +178,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         ByteArrayOutputStream parts = partialCommands.get(chunk.command());
         if (parts == null) {
             log.error(
-                    "skipping Consul command whose first chunks precede the snapshot: index={}",
+                    "skipping incomplete Consul command because its first chunk is not in "
+                            + "the log entries after the snapshot: index={}",
                     entry.index());
             return;
         }

@@ -87,7 +87,7 @@ final class MsgpackDecoder {
 
     private static int bounded(int length) throws IOException {
         if (length > MAX_BYTES) {
-            throw new IOException("a value is too large: " + length + " bytes");
+            throw new IOException("a MessagePack value is too large: " + length + " bytes");
         }
         return length;
     }

@@ -33,9 +33,10 @@ final class SecurityReport {
         }
         if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
             log.warn(
-                    "primary_datacenter is set without verify_server_hostname, so "
-                            + "acl.tokens.replication is sent to any host at a retry_join_wan address"
-                            + " that has a certificate or the gossip key; set verify_server_hostname");
+                    "primary_datacenter is set without verify_server_hostname, so any host "
+                            + "with a certificate or the gossip key can pose as a server at a "
+                            + "retry_join_wan address and receive acl.tokens.replication; set "
+                            + "verify_server_hostname");
         }
     }
 

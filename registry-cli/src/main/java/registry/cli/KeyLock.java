@@ -34,7 +34,8 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
                 return;
             }
             if (session.hasEnded()) {
-                throw new CommandException("session ended while waiting");
+                throw new CommandException(
+                        "the session was invalidated while waiting for the lock");
             }
             // Another client acquired the lock first, or a lock-delay is in effect. Poll, because
             // the end of a lock-delay does not wake blocking queries.

@@ -96,7 +96,8 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         while (true) {
             View view = view(index);
             if (!view.contenders().contains(session.id())) {
-                throw new CommandException("session ended while waiting");
+                throw new CommandException(
+                        "the session was invalidated while waiting for the semaphore");
             }
             index = view.index();
             if (view.holders().size() < limit) {

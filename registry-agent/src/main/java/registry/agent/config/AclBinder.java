@@ -41,7 +41,8 @@ record AclBinder(Settings settings, Settings acl) {
         throwIf(
                 !enabled && !acl.has("enabled") && !keyRequiringAcls.isEmpty(),
                 "acl.%s is set but ACLs are not enabled, so all requests would be "
-                        + "allowed: set acl.enabled to true, or to false to run without ACLs",
+                        + "allowed: set acl.enabled to true, or set it explicitly to false to run"
+                        + " without ACLs",
                 keyRequiringAcls);
         String downPolicy = text("down_policy", "acl_down_policy");
         throwIf(!DOWN_POLICIES.contains(downPolicy), "invalid ACL down policy \"%s\"", downPolicy);

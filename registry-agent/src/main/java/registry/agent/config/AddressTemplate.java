@@ -87,7 +87,7 @@ record AddressTemplate(String key, HostDefaults host) {
             if (text != null) {
                 throw templateError(
                         String.join(" ", step),
-                        "the previous function returns a string and must be the last in the pipeline");
+                        "no function can follow the previous function, because its result is a string");
             }
             if (addresses == null) {
                 addresses = source(step);

@@ -453,7 +453,7 @@ record ConfigBinder(
         throwIf(
                 limits.section("request_limits").getString("mode").equals("enforcing"),
                 "limits.request_limits.mode: request rate limiting is not supported; "
-                        + "remove \"enforcing\" to start without it");
+                        + "remove this setting, or change it from \"enforcing\" to \"disabled\"");
         return new AgentConfig.Limits(
                 limits.getInt("http_max_conns_per_client"),
                 limits.getInt("kv_max_value_size"),

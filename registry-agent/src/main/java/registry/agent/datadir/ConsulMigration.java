@@ -182,9 +182,9 @@ public final class ConsulMigration {
             List<String> servers = state.meta().servers();
             if (servers.size() > 1) {
                 log.warn(
-                        "importing state from one of several Consul servers; another may have "
-                                + "newer writes (compare with \"registry snapshot inspect DATA_DIR\"): "
-                                + "servers={}",
+                        "importing state from one of several Consul servers; another server may"
+                                + " have newer writes. To compare them, run \"registry snapshot inspect "
+                                + "DATA_DIR\" on each server: servers={}",
                         servers.size());
             }
             imported = state.convert(config.node().datacenter());
@@ -251,9 +251,10 @@ public final class ConsulMigration {
             lastEntry = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
-                "Consul server state was NOT imported because this server is not the only "
-                        + "server or did not become the leader: path={} last_entry=\"{}\"; on the server with the highest "
-                        + "term and index, run: registry snapshot restore {}",
+                "Consul server state was NOT imported because this server is not the "
+                        + "only server or did not become the leader: path={} last_entry=\"{}\". "
+                        + "To import the state, compare last_entry on all servers. On the server "
+                        + "with the highest term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),
                 lastEntry,
                 dataDir);

@@ -135,7 +135,7 @@ final class DnsQueryHandler {
                         + header.getCount(Section.AUTHORITY)
                         + header.getCount(Section.ADDITIONAL);
         if (records > MAX_QUERY_RECORDS) {
-            throw new IOException("too many records for a query");
+            throw new IOException("the DNS query contains too many records");
         }
         return new Message(packet);
     }

@@ -359,7 +359,9 @@ public final class GossipMembership implements Membership {
         try {
             config.keyring().confirm();
         } catch (IOException e) {
-            log.warn("failed to confirm the keyring file: error=\"{}\"", DurableFiles.explain(e));
+            log.warn(
+                    "failed to mark the keyring file as confirmed after joining: error=\"{}\"",
+                    DurableFiles.explain(e));
         }
     }
 

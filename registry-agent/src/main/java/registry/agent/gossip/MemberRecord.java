@@ -199,8 +199,9 @@ record MemberRecord(
 
     /** Returns the error message for a node that tries to use this member's name or node ID. */
     String nameConflictMessage() {
-        return ("node name \"%s\" with node ID %s is in use by a live member at %s:%d; "
-                        + "choose a different -node and -node-id, or stop that agent")
+        return ("node name or node ID is already in use by live member \"%s\" (node ID "
+                        + "%s) at %s:%d; choose a different -node and -node-id, or stop that "
+                        + "agent")
                 .formatted(name, id, address, port);
     }
 

@@ -146,7 +146,10 @@ final class RetryJoin {
                         .filter(isSelf.negate())
                         .forEach(address -> seeds.putIfAbsent(address, new Seed(address, nodeId)));
             } catch (UnknownHostException e) {
-                LOG.warn("ignoring invalid remembered address: file={} address={}", file, text);
+                LOG.warn(
+                        "ignoring invalid address of a last known member: file={} address={}",
+                        file,
+                        text);
             }
         });
         return List.copyOf(seeds.values());

@@ -100,9 +100,9 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         return tooMany
                 ? ApiResponse.text(
                                 429,
-                                "Too many connections from this address: "
+                                "Too many connections from this address: the limit is "
                                         + limit
-                                        + " are allowed, see limits.http_max_conns_per_client")
+                                        + " (limits.http_max_conns_per_client)")
                         .with("Connection", "close")
                 : null;
     }

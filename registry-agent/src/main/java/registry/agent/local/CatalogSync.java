@@ -496,7 +496,7 @@ final class CatalogSync implements AutoCloseable {
                 }
             }
             if (rejections.remove(group) != null) {
-                log.debug("anti-entropy cleared rejection: service=\"{}\"", group);
+                log.debug("anti-entropy synced previously rejected service: service=\"{}\"", group);
                 rejectionListener.accept(rejections);
             }
         } catch (ApiException e) {

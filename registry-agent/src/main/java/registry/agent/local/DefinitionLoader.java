@@ -33,7 +33,8 @@ record DefinitionLoader(
         LocalChecks localChecks,
         Timers timers) {
     private static final String RESULT_LOST_OUTPUT =
-            "The agent's database was repaired and the last status was lost. Waiting for the next TTL update.";
+            "The agent's database was repaired and the last status of this check "
+                    + "was lost. Waiting for the next TTL update.";
 
     void load(Definitions files) {
         validate(files);

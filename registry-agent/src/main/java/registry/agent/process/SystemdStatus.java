@@ -149,7 +149,7 @@ public final class SystemdStatus implements AutoCloseable {
         String registered = count(services, "service");
         if (!server) {
             return servers.isEmpty()
-                    ? "waiting for a server: none is known; " + registered
+                    ? "waiting for a server: none discovered yet; " + registered
                     : "%s, %s".formatted(count(servers.size(), "server"), registered);
         }
         if (!leader.isEmpty()) {

@@ -113,7 +113,8 @@ public final class ClusterBinding implements AutoCloseable {
             return Json.read(Files.readAllBytes(file), Stored.class);
         } catch (IOException | UncheckedIOException e) {
             log.warn(
-                    "failed to read the cluster ID, using the cluster at the join address: file={} error=\"{}\"",
+                    "failed to read the stored cluster ID, will join the cluster at the "
+                            + "join address: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
             return Stored.NONE;
@@ -191,13 +192,17 @@ public final class ClusterBinding implements AutoCloseable {
                         .sorted()
                         .collect(Collectors.joining(", "));
         if (others.isEmpty()) {
-            return Optional.of("the servers that respond have not formed a cluster yet");
+            return Optional.of("the reachable servers have not formed a cluster yet");
         }
         return Optional.of(
                 localClusterId.isEmpty()
-                        ? "this agent has not selected a cluster: %s. Set retry_join to the servers of one cluster"
+                        ? ("this agent has not selected a cluster: %s. Set retry_join to the "
+                                        + "servers of a single cluster")
                                 .formatted(others)
-                        : "this agent belongs to cluster %s, whose servers do not respond, and %s. To move this agent, run \"registry leave\" and start it again with retry_join set to the servers of the other cluster"
+                        : ("this agent belongs to cluster %s, whose servers do not respond. Other "
+                                        + "servers respond, but %s. To move this agent, run \"registry leave\" "
+                                        + "and start it again with retry_join set to the servers of the other "
+                                        + "cluster")
                                 .formatted(localClusterId, others));
     }
 

@@ -105,7 +105,7 @@ public final class AgentTokens {
                 DiskIo.run(() -> Files.deleteIfExists(aclMarker));
             }
         } catch (IOException e) {
-            log.warn("failed to persist ACL status: file={}", aclMarker, e);
+            log.warn("failed to persist whether ACLs are enabled: file={}", aclMarker, e);
         }
     }
 

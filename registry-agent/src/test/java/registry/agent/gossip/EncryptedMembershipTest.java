@@ -71,7 +71,7 @@ class EncryptedMembershipTest {
                     List.of(n1, n2),
                     2); // This is the state of a cluster while encryption is being enabled.
             assertThat(n1.keyring(KeyringOp.INSTALL, KEY_TWO, false).errors().get("n1"))
-                    .startsWith("Keys are not sent while");
+                    .startsWith("Keyring operations are disabled while");
             assertThat(n2.keyring(KeyringOp.LIST, "", false).errors())
                     .containsEntry("n2", "Keyring is empty (encryption not enabled)");
             assertThat(lenient.keys()).containsExactly(KEY_ONE);

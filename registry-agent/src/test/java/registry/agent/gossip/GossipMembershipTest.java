@@ -143,7 +143,7 @@ class GossipMembershipTest {
             assertThatThrownBy(() -> start(node(name, freePort(), first).withId(id)))
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining(
-                            "node name \"n2\" with node ID id-n2 is in use by a live member at 127.0.0.1:"
+                            "node name or node ID is already in use by live member \"n2\" (node ID id-n2) at 127.0.0.1:"
                                     + second);
             assertThat(statusOf(n1, "n2")).isEqualTo(Member.ALIVE);
             assertThat(n1.members()).hasSize(2);

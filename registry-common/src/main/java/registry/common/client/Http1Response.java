@@ -118,7 +118,8 @@ public final class Http1Response {
             }
             text.append((char) b);
             if (text.length() > MAX_HEADER_BYTES) {
-                throw new IOException("line in response too long");
+                throw new IOException(
+                        "a line of the HTTP response exceeds " + MAX_HEADER_BYTES + " bytes");
             }
         }
         int end = text.length();

@@ -96,7 +96,7 @@ public final class HclParser {
             throw unexpected("a name");
         }
         if (peek() == '=' && names.size() > 1) {
-            throw syntaxError(position, "found '=' after several names, expected '{'");
+            throw syntaxError(position, "found '=' after a block label, expected '{'");
         }
         JsonNode value;
         if (peek() == '=') {

@@ -100,7 +100,7 @@ class HclParserTest {
                 "`a = \"\\q\"`|1|6|`invalid escape sequence`",
                 "`a = \"\\u12\"`|1|6|`escape sequence has too few digits`",
                 "`}`|1|1|`found '}', expected a name`",
-                "`a b = 1`|1|5|`found '=' after several names, expected '{'`",
+                "`a b = 1`|1|5|`found '=' after a block label, expected '{'`",
                 "`a = 1x`|1|5|`found 1x, expected a number`",
                 "`/* a`|1|1|`unterminated comment`",
                 "`a = <<EOF\nx`|1|5|`unterminated heredoc: missing the end marker EOF`",

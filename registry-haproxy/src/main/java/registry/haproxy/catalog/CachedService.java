@@ -236,8 +236,8 @@ final class CachedService {
         boolean stale = !instances.isEmpty() && (emptySince != null || lastResponseAt == null);
         String reason =
                 error == null && stale && index == DATA_LOST_INDEX
-                        ? "the registry's index went backward and it lists no instances; it may "
-                                + "have lost data"
+                        ? "the registry may have lost data: it returned no instances, and its "
+                                + "index went backward"
                         : error;
         return new DesiredState.View(instances, skipped, lastResponseAt, reason, stale);
     }

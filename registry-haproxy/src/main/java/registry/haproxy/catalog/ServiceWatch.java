@@ -294,8 +294,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (added.size() > MAX_LOGGED_SKIPS) {
             int omitted = added.size() - MAX_LOGGED_SKIPS;
             LOG.warn(
-                    "more instances were skipped than logged; run \"registry-haproxy "
-                            + "status\" to list them: service={} count={}",
+                    "skipped additional instances; run \"registry-haproxy status\" to list "
+                            + "them: service={} count={}",
                     service.key(),
                     omitted);
         }

@@ -233,8 +233,8 @@ public final class ConfigReader {
             if (services.put(service.key(), service) != null) {
                 document.addError(
                         "services." + service.key(),
-                        "this name is already used by the backend for a backup datacenter; "
-                                + "rename the service");
+                        "this name conflicts with the name of a backend that is generated for a"
+                                + " backup datacenter; rename the service");
             }
         }
         for (ServiceConfig service : config.services()) {
@@ -273,7 +273,7 @@ public final class ConfigReader {
             if (key != null && (service == null || service.mode() != Mode.HTTP)) {
                 document.addError(
                         "frontends." + frontend.key() + ".default",
-                        "\"" + key + "\" is not a service with mode http");
+                        "\"" + key + "\" must be the name of a service with \"mode: http\"");
             }
         }
         for (int i = 0; i < config.publish().size(); i++) {
@@ -318,7 +318,9 @@ public final class ConfigReader {
             if (!subset.hasSelector()) {
                 document.addError(
                         subsetPath,
-                        "expected tags, meta or node_meta; instances in no subset get the remaining percentage");
+                        "expected tags, meta or node_meta. A catch-all subset is not needed, "
+                                + "because instances that match no subset receive the remaining "
+                                + "percentage");
             } else if (split.subList(0, i).stream().anyMatch(earlier -> earlier.includes(subset))) {
                 document.addError(
                         subsetPath,

@@ -75,7 +75,7 @@ final class IneffectiveSettings {
 
     void report() {
         if (config.agents().stream().noneMatch(agent -> agent.getScheme().equals("https"))) {
-            reject(root, "no address in agents starts with https://", "agents_tls");
+            reject(root, "none of the addresses in \"agents\" starts with https://", "agents_tls");
         }
         checkVerification(root.child("agents_tls"));
         checkHaproxy(root.child("haproxy"));
@@ -108,7 +108,10 @@ final class IneffectiveSettings {
             }
         }
         if (hasLine(String.join("\n", global), "maxconn")) {
-            reject(section, "the global section sets maxconn", "max_connections");
+            reject(
+                    section,
+                    "the global section already contains a maxconn directive",
+                    "max_connections");
         }
     }
 
@@ -116,12 +119,16 @@ final class IneffectiveSettings {
         if (frontend.lines("bind").isEmpty()) {
             reject(
                     frontend,
-                    "this frontend has no bind, so the template defines it",
+                    "a frontend without \"bind\" is not generated; configure it in the "
+                            + "template instead",
                     "tls",
                     "default",
                     "frontend");
         } else if (hasLine(frontend.lines("frontend"), "default_backend")) {
-            reject(frontend, "a line under frontend sets default_backend", "default");
+            reject(
+                    frontend,
+                    "the \"frontend\" setting already contains a default_backend directive",
+                    "default");
         }
     }
 
@@ -129,7 +136,8 @@ final class IneffectiveSettings {
         if (service.lines("bind").isEmpty()) {
             reject(
                     service,
-                    "the service has no bind; set it on the frontend that clients use",
+                    "the service has no \"bind\" and therefore no frontend of its own; move"
+                            + " this setting to the frontend that clients connect to",
                     "tls",
                     "frontend");
         }
@@ -153,7 +161,10 @@ final class IneffectiveSettings {
                             balance,
                             service.lines("backend"));
             if (hasLine(service.lines("backend"), "balance")) {
-                reject(service, "a line under backend sets balance", "balance");
+                reject(
+                        service,
+                        "the \"backend\" setting already contains a balance directive",
+                        "balance");
             }
         }
         checkInstances(service);
@@ -166,7 +177,9 @@ final class IneffectiveSettings {
     }
 
     private void checkTemplateSection(Section service, BackendSection section) {
-        String reason = "the template defines this backend; set it in the section with @servers";
+        String reason =
+                "the template defines this backend; move this setting to the template "
+                        + "section that contains @servers";
         reject(service, reason, "balance", "backend");
         section.last("mode")
                 .filter(line -> !line.equals("mode " + service.text("mode")))
@@ -174,7 +187,7 @@ final class IneffectiveSettings {
         if (section.definesCheck()) {
             reject(
                     service.child("check"),
-                    "the section with @servers defines its own check",
+                    "the template section that contains @servers defines its own health check",
                     HTTP_CHECK_KEYS);
         }
     }
@@ -199,7 +212,7 @@ final class IneffectiveSettings {
         if (List.of(options.split(" ")).contains("agent-check")) {
             reject(
                     service,
-                    "with agent-check, the instance's agent sets the weight",
+                    "the server option agent-check lets each instance report its own weight",
                     "split",
                     "weights");
         }
@@ -241,12 +254,17 @@ final class IneffectiveSettings {
 
     private void checkVerification(Section tls) {
         if (tls.text("verify").equals("none")) {
-            reject(tls, "\"verify: none\" accepts any certificate", "ca");
+            reject(tls, "\"verify: none\" disables certificate verification", "ca");
         }
     }
 
     private void checkSingleWriter(Section service) {
-        reject(service, "single_writer uses only one instance", "balance", "split", "backup");
+        reject(
+                service,
+                "single_writer sends all traffic to one instance",
+                "balance",
+                "split",
+                "backup");
         IMPLIED_BY_SINGLE_WRITER.forEach((key, value) -> {
             if (!service.text(key).equals(value)) {
                 reject(service, "single_writer implies \"" + key + ": " + value + "\"", key);

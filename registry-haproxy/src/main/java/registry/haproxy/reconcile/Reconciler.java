@@ -630,12 +630,18 @@ public final class Reconciler implements Runnable {
             long needed = slots.stream().filter(Slot::isInService).count() + plan.unplaced().size();
             if (!renderer.canReuseSlots(service) && needed <= slots.size()) {
                 if (loadedVersion == desiredVersion) {
-                    forceReload(service.key() + ": all slots have been used and cannot be reused");
+                    forceReload(
+                            service.key()
+                                    + ": no unused server slots remain, and \"http-reuse never\" prevents "
+                                    + "reassigning slots before HAProxy 3.2");
                 }
             } else if (!slotLayout.grow(service, slots.size())) {
                 int unplacedCount = plan.unplaced().size();
                 String problem =
-                        service.key() + ": no free slots for " + unplacedCount + " instances";
+                        service.key()
+                                + ": no free server slots for "
+                                + unplacedCount
+                                + " instances";
                 problems.add(problem);
                 if (service.dynamic()) {
                     // The backend may be full of servers that could not be deleted, which a reload

@@ -103,7 +103,9 @@ public final class RemovedServices implements Runnable {
         try {
             served = StoredServices.read(file);
         } catch (IOException e) {
-            LOG.warn("failed to read previous services: error=\"{}\"", DurableFiles.explain(e));
+            LOG.warn(
+                    "failed to read the list of services saved by the previous run: error=\"{}\"",
+                    DurableFiles.explain(e));
         }
     }
 
@@ -122,7 +124,9 @@ public final class RemovedServices implements Runnable {
         try {
             serve(removed.isEmpty() ? removed : drainingBackends(removed));
         } catch (IOException e) {
-            LOG.warn("failed to keep removed backends: error=\"{}\"", DurableFiles.explain(e));
+            LOG.warn(
+                    "failed to keep the backends of removed services for draining: error=\"{}\"",
+                    DurableFiles.explain(e));
             serve(List.of());
         }
     }
@@ -214,7 +218,10 @@ public final class RemovedServices implements Runnable {
                 try {
                     dropDrained();
                 } catch (IOException e) {
-                    LOG.debug("failed to check removed backends: error=\"{}\"", e.toString());
+                    LOG.debug(
+                            "failed to check whether the backends of removed services have drained:"
+                                    + " error=\"{}\"",
+                            e.toString());
                 }
             }
         } catch (InterruptedException e) {
@@ -241,7 +248,9 @@ public final class RemovedServices implements Runnable {
             if (!overdue.isPositive() || mayHaveIdleClients(overdue)) {
                 draining.add(service);
             } else {
-                LOG.info("removed backend has drained: service={}", service.key());
+                LOG.info(
+                        "finished draining the backend of a removed service: service={}",
+                        service.key());
             }
         }
         if (draining.size() < removed.size()) {
@@ -264,7 +273,9 @@ public final class RemovedServices implements Runnable {
         try {
             StoredServices.write(file, served);
         } catch (IOException e) {
-            LOG.warn("failed to store services: error=\"{}\"", DurableFiles.explain(e));
+            LOG.warn(
+                    "failed to save the list of services to data_dir: error=\"{}\"",
+                    DurableFiles.explain(e));
         }
     }
 

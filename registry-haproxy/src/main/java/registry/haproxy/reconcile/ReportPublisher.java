@@ -153,7 +153,8 @@ public final class ReportPublisher implements Runnable {
                     Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
             throw new IOException(
-                    "the key was locked by another session, which has now been destroyed");
+                    "another session held the lock on the report's KV key; destroyed that "
+                            + "session and will retry");
         }
         published = current;
         publishedAt = System.nanoTime();

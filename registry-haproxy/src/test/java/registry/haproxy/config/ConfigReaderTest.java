@@ -107,7 +107,7 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', route: {frontend: f, paths: '/a;b'}}} | services.web.route.paths: expected a path like "/shop", found "/a;b"
                     {frontends: {f: {}}, services: {f: {bind: ':80'}}} | frontends.f.bind: missing
                     {frontends: {f: {bind: ':80'}}, services: {f: {bind: ':81'}}} | services.f: a service with bind cannot have the same name as a frontend
-                    {frontends: {f: {bind: ':80', default: x}}, services: {w: {bind: ':81'}}} | frontends.f.default: "x" is not a service
+                    {frontends: {f: {bind: ':80', default: x}}, services: {w: {bind: ':81'}}} | frontends.f.default: "x" must be the name of a service
                     {frontends: {f: {bind: ':80'}}, services: {w: {bind: ':80'}}} | services.w: bind ":80" is already used by frontends.f
                     {frontends: {f: {bind: ':80'}}, services: {a: {route: {frontend: f}}, b: {route: {frontend: f}}}} | services.b: in frontend f, route "*/" is already used by services.a
                     services: {web: {bind: ':80', hostnames: yes please}} | services.web.hostnames: expected true or false, found "yes please"

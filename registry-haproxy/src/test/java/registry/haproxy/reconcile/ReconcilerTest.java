@@ -272,6 +272,6 @@ class ReconcilerTest {
         setInstances("b");
         reconciler.reconcile(Set.of(), true);
         assertThat(haproxy.changes()).isEmpty();
-        assertThat(status.problem()).contains("a: no free slots for 1 instances");
+        assertThat(status.problem()).contains("a: no free server slots for 1 instances");
     }
 }

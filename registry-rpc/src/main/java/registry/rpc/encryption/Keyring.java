@@ -92,7 +92,9 @@ public final class Keyring {
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
-                    "encrypt is ignored because the keyring file has a different primary key; to use encrypt, stop the agent and delete the file: file={}",
+                    "encrypt is ignored because the keyring file has a different primary "
+                            + "key; to use the key in encrypt, stop the agent and delete the keyring "
+                            + "file: file={}",
                     file);
         }
         var keyring = new Keyring(keys, keys.isEmpty() ? null : keyringFile, config);

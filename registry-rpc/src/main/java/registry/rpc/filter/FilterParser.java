@@ -112,7 +112,8 @@ final class FilterParser {
             offset = whitespace.end();
             if (!token.region(offset, text.length()).lookingAt()) {
                 throw new FilterSyntaxException(
-                        "character %d: invalid token; values must be quoted".formatted(offset + 1));
+                        "character %d: invalid token; if this is a value, enclose it in double quotes"
+                                .formatted(offset + 1));
             }
             String quoted = token.group("text");
             String value = quoted == null ? token.group("raw") : quoted.translateEscapes();

@@ -133,7 +133,9 @@ final class Connections implements AutoCloseable {
                 && known.isActiveOnOtherHost(
                         socket, System.nanoTime() - RECENT_ACTIVITY_WINDOW_NANOS)) {
             throw new HandshakeRejectedException(
-                    "peer uses a copy of the data directory of the server at " + known.host());
+                    "the peer appears to use a copy of the data directory of another "
+                            + "server: its ID is already in use at "
+                            + known.host());
         }
     }
 

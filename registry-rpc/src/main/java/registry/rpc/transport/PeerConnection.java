@@ -347,7 +347,7 @@ public final class PeerConnection {
             call.reply.completeExceptionally(
                     cause == null
                             ? new RequestRejectedException(
-                                    "no room in the send queue for " + peer, true)
+                                    "the send queue is full for peer " + peer, true)
                             : cause);
         }
         return call.reply;

@@ -170,7 +170,9 @@ public final class PeerDialer implements AutoCloseable {
             PeerHandshake peerHandshake = readPeerHandshake(stream, socket);
             if (!connections.isForLocalNode(peerHandshake, protocol)
                     || !peerId.isEmpty() && !peerHandshake.from().equals(peerId)) {
-                throw new ProtocolException("unexpected node or cluster at " + remoteAddress);
+                throw new ProtocolException(
+                        "the handshake has an unexpected node ID or cluster ID: address="
+                                + remoteAddress);
             }
             PeerConnection connection =
                     connections.start(peerHandshake, protocol, stream, null, this::wake);

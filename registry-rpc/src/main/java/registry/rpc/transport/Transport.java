@@ -134,12 +134,14 @@ public final class Transport implements AutoCloseable {
             Protocol protocol = protocols.get(peerHandshake.protocol());
             if (protocol == null || !connections.isForLocalNode(peerHandshake, protocol)) {
                 throw new ProtocolException(
-                        "handshake is for an unknown protocol, another cluster or another node");
+                        "the peer's handshake specifies an unknown protocol, or is addressed to"
+                                + " another cluster or node");
             }
             if (role.compareTo(protocol.requiredRole()) < 0) {
                 throw new HandshakeRejectedException(
                         role == Role.CLIENT
-                                ? "the peer has no certificate, so it is admitted only as a client agent of this datacenter"
+                                ? "the peer has no certificate, so it may connect only as a client agent "
+                                        + "of this datacenter, not as a server"
                                 : "Raft requires a server certificate, but the peer has a client certificate");
             }
             if (protocol.isServerOnly()) {

@@ -112,7 +112,7 @@ public final class AclReplicator implements AutoCloseable {
                     boolean isDenied = e.kind() == ApiException.Kind.FORBIDDEN;
                     recordFailure(
                             (isDenied
-                                            ? "the primary datacenter denied acl.tokens.replication: "
+                                            ? "the primary datacenter rejected the token in acl.tokens.replication: "
                                             : "")
                                     + e.text());
                     Thread.sleep(RETRY_DELAY);
@@ -162,9 +162,10 @@ public final class AclReplicator implements AutoCloseable {
         if (!acceptedCluster.equals(cluster)
                 && ReplicatedAclTable.isDifferentCluster(store.current(), cluster)) {
             throw ApiException.rejected(
-                    ("datacenter %s was recreated, restored or bootstrapped again, and may "
-                                    + "be missing tokens. To replicate its current ACLs, run: registry acl "
-                                    + "replication -accept")
+                    ("replication is paused because primary datacenter %s was recreated, "
+                                    + "restored or bootstrapped again and may have lost tokens. To replace "
+                                    + "the replicated ACLs with the primary datacenter's current ACLs, run: "
+                                    + "registry acl replication -accept")
                             .formatted(primary.name()));
         }
     }

@@ -311,7 +311,8 @@ public final class AclRequestParser {
                     && !(policy.rules().equals(AclTables.READ_ONLY.rules())
                             && policy.datacenters().isEmpty())) {
                 throw ApiException.rejected(
-                        "Changing the Rules or Datacenters of the builtin builtin/global-read-only policy is not permitted");
+                        "Changing the Rules or Datacenters of the builtin/global-read-only "
+                                + "policy is not permitted");
             }
             requireName(POLICY_NAME, "Policy", policy.name());
             Rule.parse(policy.rules());

@@ -72,8 +72,8 @@ public final class NodeTokenBinder {
                     Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
                     "agent is limited to anonymous permissions because its node is bound to"
-                            + " another secret; if the host was reinstalled, deregister the node: "
-                            + "node={}",
+                            + " a different agent's token; if the host was reinstalled, deregister "
+                            + "the node: node={}",
                     announced.node());
         }
     }

@@ -171,7 +171,7 @@ final class Bindings {
             }
             if (!SAFE_CLAIM.matcher(value).matches()) {
                 throw Denials.of(
-                        "value."
+                        "the claim mapped to value."
                                 + placeholder.group(1)
                                 + " is not a valid name. Only alphanumeric characters, '-' and '_' are allowed");
             }

@@ -83,7 +83,8 @@ final class Bootstrap {
         }
         if (clusters.size() > 1) {
             return new Step.Conflict(
-                    "found multiple clusters in gossip, %s, and cannot choose which to join"
+                    ("cannot choose a cluster to join because the gossip pool contains "
+                                    + "multiple clusters: %s")
                             .formatted(clusters));
         }
         if (self.expect() == 1) {
@@ -118,8 +119,8 @@ final class Bootstrap {
         }
         return hasConflict
                 ? new Step.Conflict(
-                        "servers have voted to bootstrap different clusters; stop the extra "
-                                + "servers and remove their data directories")
+                        "servers have voted to bootstrap different clusters; stop the servers "
+                                + "that should not be in this cluster and remove their data directories")
                 : new Step.Wait(
                         "waiting for bootstrap votes from %d of %d initial voters"
                                 .formatted(missing.size(), localVote.initialVoters().size()));

@@ -404,7 +404,9 @@ public final class ClusterConsensus implements Consensus {
                         System.nanoTime());
         if (!succession.copies().equals(copies)) {
             log.warn(
-                    "peers.json was applied to a copy of a server's disk; neither cluster replaces the other: other_cluster_ids={}",
+                    "detected a peers.json recovery on a copy of a server's disk; the "
+                            + "original cluster and the recovered cluster both keep running: "
+                            + "other_cluster_ids={}",
                     succession.copies());
             storage.setClonedClusterIds(succession.copies());
         }

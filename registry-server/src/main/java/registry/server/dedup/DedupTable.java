@@ -127,7 +127,8 @@ public final class DedupTable {
             // The exception undoes the command, so no outcome has to be stored.
             throw new ApiException(
                     ApiException.Kind.OVERLOADED,
-                    "too many writes are waiting for their results, try again later");
+                    "too many write results have not been acknowledged by their clients, "
+                            + "try again later");
         }
         tx.put(CLIENTS, updated);
         return result;

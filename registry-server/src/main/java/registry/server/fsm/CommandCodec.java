@@ -39,7 +39,8 @@ final class CommandCodec {
             if (type.code() == DEDUP_CODE
                     || BY_CODE.put(type.code(), type) != null
                     || BY_CLASS.put(type.opClass(), type) != null) {
-                throw new IllegalStateException("command code or class is already in use: " + type);
+                throw new IllegalStateException(
+                        "another command type already uses the code or the class of " + type);
             }
         }
     }

@@ -74,7 +74,8 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
             Thread.currentThread().interrupt();
             throw new ApiException(
                     ApiException.Kind.UNKNOWN,
-                    "interrupted, the write may or may not have been applied",
+                    "interrupted while waiting for the Raft log; the write may or may not "
+                            + "have been applied",
                     e);
         }
     }

@@ -92,7 +92,9 @@ public final class CatalogMembers implements MembershipView {
             if (isAlive && aclEnabled && claimsExternalNode(catalog, node, member)) {
                 warn(
                         member,
-                        "the catalog has an external node with its name or ID; deregister that node, or give the agent a token that may write it");
+                        "the catalog has an external node with this member's name or ID; "
+                                + "deregister that node, or give the agent a token with node:write "
+                                + "permission for that node");
             } else if (!isAlive) {
                 if (!isExternal(catalog, node, member)) {
                     view.add(member);
@@ -153,8 +155,9 @@ public final class CatalogMembers implements MembershipView {
         if (confirmed == State.FAILED) {
             warn(
                     member,
-                    "the node is registered with a different address and is bound to an "
-                            + "agent's token; if the host was reinstalled, deregister the node");
+                    "the catalog already has this node name with a different address, and "
+                            + "that node is bound to an agent's token; if the host was reinstalled, "
+                            + "deregister the node");
         }
         return withState(member, confirmed);
     }

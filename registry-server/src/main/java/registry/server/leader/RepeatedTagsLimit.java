@@ -55,7 +55,9 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
             Instance old = before.get(CatalogTable.INSTANCES, instance.key());
             if (length > MAX_LENGTH && length > repeatedLength(before, old)) {
                 throw ApiException.badRequest(
-                        "Invalid service \"%s\": its tags, repeated in each of its checks, are too long (%d > %d characters); use fewer tags or checks",
+                        "Invalid service \"%s\": the total length of its tags multiplied by the"
+                                + " number of its checks is too large (%d > %d characters); use fewer "
+                                + "tags or checks",
                         instance.service().id(), length, MAX_LENGTH);
             }
         }

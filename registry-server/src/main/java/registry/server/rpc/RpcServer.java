@@ -174,7 +174,7 @@ public final class RpcServer implements PeerConnection.Handler {
     private void write(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
         if (!writePermits.tryAcquire()) {
             throw new ApiException(
-                    ApiException.Kind.OVERLOADED, "too many writes are waiting, try again later");
+                    ApiException.Kind.OVERLOADED, "too many pending RPC writes, try again later");
         }
         ServerRequest serverRequest = withAgent(request, frame);
         FairScheduler.REQUESTS.execute(
@@ -236,7 +236,7 @@ public final class RpcServer implements PeerConnection.Handler {
                 ClientQuota.RPC_READS.tryAcquire(request.connection().address(), 1);
         if (permit == null) {
             throw new ApiException(
-                    ApiException.Kind.OVERLOADED, "too many reads are waiting, try again later");
+                    ApiException.Kind.OVERLOADED, "too many pending RPC reads, try again later");
         }
         var read = new RemoteRead(request, frame, running, permit);
         running.put(frame.id(), read);

@@ -216,7 +216,9 @@ public final class ServerRoute<E> implements RpcRoute {
 
     Handler<E> handler() {
         if (handler == null) {
-            throw new IllegalStateException(name + " is neither a write nor a leader query");
+            throw new IllegalStateException(
+                    name
+                            + " has no handler because the route is neither a write nor a leader query");
         }
         return handler;
     }

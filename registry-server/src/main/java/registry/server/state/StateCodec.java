@@ -207,7 +207,8 @@ public final class StateCodec {
         }
         int featureLevel = in.readInt();
         if (featureLevel < FeatureLevels.BASE) {
-            throw new IOException("the snapshot has the invalid feature level " + featureLevel);
+            throw new IOException(
+                    "the snapshot header contains an invalid feature level: " + featureLevel);
         }
         return featureLevel;
     }

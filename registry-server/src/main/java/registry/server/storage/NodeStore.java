@@ -417,8 +417,8 @@ public class NodeStore implements AutoCloseable {
      */
     public RuntimeException halt(String operation, RocksDBException e) {
         System.err.println(
-                ("==> the database in \"%s\" cannot be %s: %s; stopping immediately, no "
-                                + "unwritten data was acknowledged")
+                ("==> the database in \"%s\" cannot be %s: %s; stopping immediately. "
+                                + "Only writes that reached the database were acknowledged")
                         .formatted(directory.database(), operation, e.getMessage()));
         stop(3);
         return new IllegalStateException(e);

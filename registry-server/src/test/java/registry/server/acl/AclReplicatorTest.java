@@ -168,7 +168,7 @@ final class AclReplicatorTest {
         await().until(() ->
                 status().lastErrorMessage()
                         .equals(
-                                "the primary datacenter denied acl.tokens.replication: ACL not found"));
+                                "the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
     }
 
     /**

@@ -313,7 +313,7 @@ class LeaderForwarderTest {
         }
         await().until(() -> rejections.size() == 10);
         assertThat(rejections)
-                .allSatisfy(e -> assertThat(e).hasMessageContaining("too many reads"));
+                .allSatisfy(e -> assertThat(e).hasMessageContaining("too many pending RPC reads"));
     }
 
     private int forwardedCount() {

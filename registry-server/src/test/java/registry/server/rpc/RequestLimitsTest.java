@@ -236,7 +236,7 @@ class RequestLimitsTest {
                 limit(
                         "tags repeated in checks",
                         32,
-                        "repeated in each of its checks",
+                        "multiplied by the number of its checks",
                         n ->
                                 write(
                                         REGISTER,

@@ -56,7 +56,8 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     private static String reason(Throwable failure) {
         String message = String.valueOf(failure.getMessage());
         return message.contains("Empty client certificate chain")
-                ? "no client certificate, and verify_incoming or verify_incoming_https is set"
+                ? "the client sent no client certificate, but verify_incoming or "
+                        + "verify_incoming_https requires one"
                 : message;
     }
 }

@@ -29,9 +29,11 @@ final class ClusterFindings {
         List<Peer> servers = foreign.stream().filter(Peer::server).toList();
         if (!servers.isEmpty()) {
             String message =
-                    ("Two clusters share this gossip pool: the servers of the other cluster are %s. If those servers should join this cluster, run"
-                                    + " \"registry leave\" on each, move its data directory away, and start it again. Otherwise run \"registry leave\" on each, and"
-                                    + " remove this cluster's addresses from its retry_join")
+                    ("Two clusters share this gossip pool: the servers of the other cluster "
+                                    + "are %s. First run \"registry leave\" on each of those servers. To add "
+                                    + "them to this cluster, move their data directories away and start them "
+                                    + "again. To keep the clusters separate, remove this cluster's addresses "
+                                    + "from their retry_join")
                             .formatted(names(servers, caller));
             problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
         }

@@ -192,7 +192,9 @@ final class HealthMessages {
                             serverActions(servers));
         }
         if (voters == 0) {
-            return "The cluster has no leader: the servers are waiting to bootstrap. Check that as many servers as bootstrap_expect requires have joined: registry members";
+            return "The cluster has no leader: the servers are waiting to bootstrap. Check"
+                    + " that the number of joined servers has reached bootstrap_expect: "
+                    + "registry members";
         }
         if (available < quorum) {
             return "The cluster has no leader: %s, but a quorum requires %d. %s. %s"
