@@ -24,7 +24,9 @@ public final class ApiException extends RuntimeException {
         /** A well-formed request was rejected. Consul reports these errors with status 500. */
         REFUSED(500),
         NO_LEADER(500),
-        /** No server of the target datacenter has responded recently. */
+        /**
+         * No server of the target datacenter has been discovered, or none has responded recently.
+         */
         UNREACHABLE(500),
         /** Backpressure: the server's queue is full. The client should retry later. */
         OVERLOADED(503),

@@ -12,9 +12,11 @@ import java.time.Duration;
  *     considered unhealthy
  * @param maxTrailingLogs the maximum number of log entries by which a healthy server may lag behind
  *     the leader
- * @param minQuorum the minimum number of voters that must remain after an automatic removal
+ * @param minQuorum the minimum number of voters that must remain after a failed voter is removed
+ *     automatically
  * @param serverStabilizationTime how long a new server must stay caught up before it becomes a
- *     voter. This is also how long a voter must be unresponsive before it is removed.
+ *     voter. In addition, a voter counts as failed only after it has been unresponsive for this
+ *     long, and for at least 10 seconds.
  */
 public record AutopilotConfig(
         boolean cleanupDeadServers,

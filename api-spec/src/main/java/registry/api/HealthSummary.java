@@ -35,8 +35,9 @@ public record HealthSummary(
      * @param instances the number of instances of the evaluated services
      * @param passingInstances the number of instances whose checks are all passing and not flapping
      * @param servers the number of Raft voters
-     * @param healthyServers the number of voters for which no problem is reported
-     * @param failureTolerance how many more servers can fail without the cluster losing quorum
+     * @param healthyServers the number of voters that are available
+     * @param failureTolerance how many more servers can fail without the cluster losing quorum, or
+     *     0 if there is no leader
      */
     public record Totals(
             int instances,

@@ -90,8 +90,8 @@ public record NodeService(
 
     /**
      * Returns the destination services of a {@code connect-proxy}, or an empty list for any other
-     * kind. {@code Proxy} is stored as the client sent it, so {@code DestinationServiceName} is
-     * matched regardless of case and underscores.
+     * kind. The field names in {@code Proxy} are stored as the client spelled them, so {@code
+     * DestinationServiceName} is matched regardless of case and underscores.
      */
     public static List<String> proxyDestinations(String kind, @Nullable JsonNode proxy) {
         if (proxy == null || !kind.equals("connect-proxy")) {

@@ -10,7 +10,10 @@ import java.util.stream.Collectors;
  * @param skipped the number of skipped objects, by kind
  */
 public record ImportReport(Map<String, Integer> imported, Map<String, Integer> skipped) {
-    /** Returns one line for the imported objects and, if any were skipped, one line for those. */
+    /**
+     * Returns the report as text. The first line counts the imported objects. If any objects were
+     * skipped, a second line counts the skipped objects.
+     */
     public String text() {
         String text = "Imported from Consul: " + list(imported);
         return skipped.isEmpty() ? text : text + "\nSkipped: " + list(skipped);

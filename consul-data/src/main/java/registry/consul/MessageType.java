@@ -50,10 +50,10 @@ enum MessageType {
     }
 
     /**
-     * Creates a type.
+     * Creates a message type.
      *
-     * @param rows the name under which skipped rows are reported, or an empty string for internal
-     *     data that is skipped silently
+     * @param rows the label that the import report uses for skipped rows of this type. An empty
+     *     string means that the rows are internal to Consul and are not reported.
      */
     MessageType(String title, String rows) {
         this.title = title;

@@ -157,7 +157,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private static Op<?> txn(JsonNode request) throws IOException {
         List<Txn.Op> steps = new ArrayList<>();
         for (JsonNode each : request.path("Ops")) {
-            // The unused fields of an operation are null or have no verb.
+            // Consul's operation struct has one field per kind of operation. Remove the unused
+            // fields, which are null or have no verb.
             each.properties().removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
             JsonNode kv = ((ObjectNode) each).remove("KV");
             steps.add(

@@ -194,8 +194,9 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     /**
      * Converts a service.
      *
-     * @param byAgent whether an agent registered the service. Agents always send a map of tagged
-     *     addresses.
+     * @param byAgent whether an agent registered the service. If such a service has no tagged
+     *     addresses, it is exported with an empty map instead of null, because Consul agents always
+     *     send a map.
      */
     private static Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);

@@ -115,7 +115,7 @@ final class SnapshotImporter {
         Session session = ConsulStructMapper.session(row);
         if (nodes.contains(Keys.fold(session.node()))) {
             sessions.add(session.id());
-            // The session's TTL restarts.
+            // The session's TTL starts again from the time of the import.
             long grace = ConsulStructMapper.graceMillis(session);
             state.put(SessionTable.SESSIONS, new SessionRow(session, grace, grace));
         } else {

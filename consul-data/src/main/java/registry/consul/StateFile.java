@@ -21,7 +21,8 @@ final class StateFile {
     /**
      * Reads all rows of {@code stream}.
      *
-     * @throws IOException with the byte offset of the first invalid row
+     * @throws IOException if the data is invalid. If a row is truncated or is not valid
+     *     MessagePack, the message includes the row's byte offset.
      */
     static void read(InputStream stream, Visitor visitor) throws IOException {
         MessageUnpacker in = MessagePack.newDefaultUnpacker(stream);

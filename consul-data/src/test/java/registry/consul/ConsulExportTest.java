@@ -66,7 +66,8 @@ class ConsulExportTest {
 
     /**
      * Returns the encoded bytes of the next value in hexadecimal, with map fields sorted by name.
-     * The values of indexes, hashes and the legacy token field {@code Type} are omitted.
+     * The values of {@code CreateIndex}, {@code ModifyIndex}, {@code Hash} and {@code Type} are
+     * omitted.
      */
     private static String encoding(MessageUnpacker in, byte[] all) throws IOException {
         int from = (int) in.getTotalReadBytes();

@@ -22,7 +22,10 @@ class DamagedDataTest {
 
     @TempDir private Path dir;
 
-    /** An import of corrupt data. Any exception other than {@code IOException} fails the test. */
+    /**
+     * An attempt to import corrupt data. The attempt may succeed or throw an {@code IOException}.
+     * Any other exception fails the test.
+     */
     private interface Attempt {
         void run() throws IOException;
     }

@@ -11,9 +11,9 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A helper process that runs cleanup commands in reverse order when this JVM exits. It also runs if
- * the JVM is killed, so an aborted test leaves no processes, mounts or network namespaces behind.
- * This class is thread-safe.
+ * A helper process that runs the registered cleanup commands in reverse order when this JVM exits.
+ * The commands also run if the JVM is killed. Tests use it to clean up processes, mounts and
+ * network namespaces after an aborted run. This class is thread-safe.
  */
 public final class CleanupReaper {
     /**

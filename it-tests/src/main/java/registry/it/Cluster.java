@@ -410,7 +410,9 @@ public final class Cluster implements AutoCloseable {
                 .until(() -> allReportAliveMembers(alive));
     }
 
-    /** Returns whether every running node reports all nodes as alive. */
+    /**
+     * Returns whether every running node reports as many alive members as the cluster has nodes.
+     */
     public boolean allKnowAll() {
         return allReportAliveMembers(nodes.size());
     }
@@ -502,7 +504,7 @@ public final class Cluster implements AutoCloseable {
         net.apply();
     }
 
-    /** Adds latency to every packet that this node sends or receives. */
+    /** Adds latency to every packet that this node exchanges with other hosts. */
     public void delay(Node node, Duration latency) {
         network().delay(node.address(), latency);
     }

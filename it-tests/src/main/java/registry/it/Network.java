@@ -169,7 +169,10 @@ final class Network implements AutoCloseable {
         lossPercentages.computeIfAbsent(to, receiver -> new TreeMap<>()).put(from, percent);
     }
 
-    /** Drops all UDP packets to this node. Takes effect on {@link #apply}. */
+    /**
+     * Drops all UDP packets that this node receives from other hosts. Takes effect on {@link
+     * #apply}.
+     */
     synchronized void blockUdp(String address) {
         withoutUdp.add(address);
     }
@@ -182,7 +185,10 @@ final class Network implements AutoCloseable {
         blockedRpcSenders.computeIfAbsent(to, receiver -> new ArrayList<>()).add(from);
     }
 
-    /** Adds latency to every frame that this node sends or receives. Takes effect immediately. */
+    /**
+     * Adds latency to every frame that this node exchanges with other hosts. Takes effect
+     * immediately.
+     */
     synchronized void delay(String node, Duration latency) {
         String number = number(node);
         try {

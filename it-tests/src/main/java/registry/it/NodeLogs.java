@@ -9,8 +9,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * A JUnit extension that prints the last lines of every node's log when a test fails, including the
- * logs of clusters that the test has already closed. Enable it with
+ * A JUnit extension that prints the last lines of every node's log when a test fails. The output
+ * covers all open clusters and the five most recently closed clusters of the test. Enable it with
  * {@code @ExtendWith(NodeLogs.class)}.
  */
 public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptionHandler {

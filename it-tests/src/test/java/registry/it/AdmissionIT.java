@@ -41,10 +41,13 @@ final class AdmissionIT {
     private static Certificates certificates;
 
     /**
-     * A configuration, and the access that it gives on the RPC port.
+     * A test case: the configuration of both agents, and the access that peers are expected to get
+     * on the server's RPC port. The access is {@code server}, {@code client} or {@code rejected}.
      *
      * @param server the server's settings in addition to {@code encrypt}
      * @param client the client agent's settings in addition to {@code encrypt}
+     * @param unauthenticated the access of a peer that has neither the gossip key nor a certificate
+     * @param clientCertificateOnly the access of a peer that has only a client certificate
      */
     private record Recipe(
             String name,

@@ -29,7 +29,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Replays several hundred calls recorded from Consul 1.9.8 and compares the status, headers,
  * structure, values and index changes of the responses. The calls run once, in order, and each is
  * reported as a separate test. A difference is accepted if {@code allow.txt} lists it. To keep that
- * file up to date, the test also fails if a listed call no longer differs.
+ * file up to date, the test also fails if a listed call no longer differs, unless the entry has the
+ * kind {@code lags}.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class ConformanceIT {
@@ -88,8 +89,8 @@ final class ConformanceIT {
     private enum Via {
         HTTP,
         /**
-         * Through a client agent that is connected to a single server. The blocking queries take
-         * twenty seconds.
+         * Through a client agent that is connected to a single server. The calls on this route
+         * include the blocking queries, which take twenty seconds.
          */
         CLIENT,
         HTTPS,
@@ -259,7 +260,10 @@ final class ConformanceIT {
         Files.delete(consul);
     }
 
-    /** Replays the calls against agents with the same names and addresses as the recorded ones. */
+    /**
+     * Starts three datacenters and replays the cross-datacenter calls against them. The agents have
+     * the same names and addresses as the Consul agents in the recording.
+     */
     private static void replayAcrossDatacenters(Path directory, Path consul, Path responses)
             throws Exception {
         var agents = new ArrayList<AgentProcess>();
@@ -302,7 +306,8 @@ final class ConformanceIT {
                         .with("retry_join", localServers)
                         .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
-            // datacenters.py listens on the last address and forwards to dc3 with added latency.
+            // The servers reach dc3 through 127.0.43.200. At that address, datacenters.py runs a
+            // proxy that adds latency.
             setup.with("bootstrap_expect", localServers.size())
                     .with(
                             "retry_join_wan",

@@ -79,7 +79,8 @@ final class FeatureLevelIT {
             makeLeader(s2, "s2");
             assertThat(put(s2, "/v1/trial/used")).isEqualTo("true");
 
-            // From now on, neither a former member nor a new server can run the older build.
+            // The new feature has been used, so the older build is now rejected. This applies both
+            // to the existing server s3 and to the new server s4.
             s3.command(older);
             s3.spawn();
             s4.spawn();
@@ -176,7 +177,7 @@ final class FeatureLevelIT {
             for (Path file : files.toList()) {
                 String name = file.getFileName().toString();
                 Path copy = home.resolve(Launcher.home().relativize(file));
-                // The class caches are valid only for the original jars.
+                // Do not copy the AOT caches, because they are valid only for the original jars.
                 if (!name.contains(".aot")) {
                     Files.copy(file, copy, StandardCopyOption.COPY_ATTRIBUTES);
                 }

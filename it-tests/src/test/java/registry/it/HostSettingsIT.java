@@ -92,8 +92,9 @@ final class HostSettingsIT {
         Path wrapper =
                 script(
                         "starter",
-                        // The launcher restores the default handling of these two signals, even
-                        // under nohup.
+                        // Record the expected settings with the default handling of SIGHUP and
+                        // SIGINT. The launcher restores that default even if it is started under
+                        // nohup.
                         "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT %s %s/wanted\nexec %s \"$@\"\n"
                                 .formatted(probe, directory, consul));
         var check =

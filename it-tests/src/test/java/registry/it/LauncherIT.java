@@ -79,7 +79,8 @@ class LauncherIT {
         Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
         Map<String, String> path =
                 Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
-        // /bin/false would print nothing, whereas a newer Java on this host prints its version.
+        // The fake Java 17 is /bin/false, which prints nothing. If the launcher skips it, then
+        // either a newer Java prints its version or the launcher reports that it found none.
         Result result = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
         assertThat(result.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
     }

@@ -58,8 +58,8 @@ final class RawHttp {
                     socket.shutdownOutput();
                 }
             } catch (IOException ignored) {
-                // The server may respond to an oversized request and disconnect before it has been
-                // sent completely.
+                // The server may reject an oversized request and disconnect while the request is
+                // still being sent. Read the response anyway.
             }
             var buffer = new byte[65_536];
             while (true) {

@@ -28,8 +28,9 @@ final class RegistrationLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
     /**
-     * The number of names per thread. Each name is overwritten repeatedly with increasing numbers,
-     * like a re-registration.
+     * The number of distinct names that each thread uses as KV keys and service IDs. A thread
+     * cycles through its names, and each write stores a higher sequence number than the previous
+     * one.
      */
     private static final int NAMES_PER_THREAD = 60;
 
@@ -41,7 +42,10 @@ final class RegistrationLoad implements AutoCloseable {
     private final AgentProcess agent;
     private final AtomicInteger acknowledged = new AtomicInteger();
 
-    /** The last acknowledged number, by "kind/name". */
+    /**
+     * The sequence number of the last acknowledged write to each object. The map key has the form
+     * {@code KIND/NAME}, where the kind is {@code kv}, {@code catalog} or {@code local}.
+     */
     private final Map<String, Integer> lastAcknowledged = new ConcurrentHashMap<>();
 
     private final List<Thread> threads = new ArrayList<>();

@@ -276,9 +276,11 @@ final class RollingReplacementIT {
     }
 
     /**
-     * Replaces the node in this list that was replaced least recently. The new host keeps only the
-     * node name and the HTTP API address, which the test depends on. Nodes take turns because the
-     * health summary reports a node as flapping after three replacements in a minute.
+     * Replaces one of the given nodes with a new host. The new host keeps only the node name and
+     * the address of the HTTP API, because the test uses that address to reach it.
+     *
+     * <p>The method chooses the node that was replaced least recently. This rotation is necessary
+     * because the health summary reports a node as flapping after three replacements in a minute.
      */
     private void replaceHost(List<Node> nodes) throws IOException {
         Node node = replacementOrder.stream().filter(nodes::contains).findFirst().orElseThrow();

@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.function.IntPredicate;
 
 /**
- * The duration of each {@code make soak} test, which the system property {@code registry.minutes}
- * sets.
+ * The duration of the long-running tests that {@code make soak} runs. The system property {@code
+ * registry.minutes} sets the duration of each test, and the default is 20 minutes.
  */
 public final class Soak {
     public static final Duration LENGTH =

@@ -116,8 +116,9 @@ final class TerminalIT {
     }
 
     /**
-     * Types arguments after {@code registry} and asserts how the shell completes them. To capture
-     * the completed words, it prepends a {@code printf} that writes them to a file.
+     * Types arguments after {@code registry} and asserts that the shell completes them to the
+     * expected words. To capture those words, this method inserts a {@code printf} command at the
+     * start of the line. That command writes the words to a file.
      */
     private void assertCompletes(Writer keyboard, String typed, String... expected)
             throws IOException {

@@ -107,7 +107,10 @@ final class UiIT {
         browser.awaitText("h1", "Cluster is healthy");
     }
 
-    /** Uses a key that browsers would change if it were part of a URL path. */
+    /**
+     * The key contains {@code ..} and an empty segment. A browser would normalize such a key if the
+     * UI sent it as part of a URL path.
+     */
     @Test
     void showsConflictWhenAnotherClientChangesEditedKey() throws Exception {
         putKey("config/..//limit", "100");
@@ -383,8 +386,9 @@ final class UiIT {
     }
 
     /**
-     * Verifies that a made-up token does not bypass the rebinding protection. The policy {@code
-     * warn} accepts any secret, and the default token would allow everything.
+     * Verifies that an invalid token does not bypass the DNS rebinding protection. With the default
+     * policy {@code warn}, the agent accepts any secret ID. The agent's default token is a
+     * management token, so a successful bypass would grant full access.
      */
     @Test
     void rebindingPageIsNotExemptedByInventedToken() throws Exception {

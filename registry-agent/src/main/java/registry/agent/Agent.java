@@ -90,8 +90,9 @@ public final class Agent implements AgentControl, AutoCloseable {
     /**
      * Runs an agent and blocks until it shuts down.
      *
-     * <p>Unlike Consul, the agent always exits with 0 after a signal. Consul's exit code of 1 makes
-     * a stopped systemd unit or container appear to have failed.
+     * <p>Unlike Consul, the agent exits with 0 after a shutdown signal even if it does not leave
+     * the cluster. Consul's exit code of 1 makes a stopped systemd unit or container appear to have
+     * failed. A second shutdown signal halts the process immediately with exit code 1.
      *
      * @return the exit code: 0 after a graceful leave or a signal, otherwise 1
      * @throws ConfigException if the agent cannot start because of its configuration, its data
@@ -122,8 +123,8 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully) {
                 agent.leaveCluster();
             }
-            // Clear the stored cluster ID only after an explicit leave. SIGTERM also makes a
-            // client agent leave, but the ID must survive an ordinary restart.
+            // Clear the stored cluster ID only after an explicit leave. By default, SIGTERM also
+            // makes a client agent leave, but the ID must survive an ordinary restart.
             if (gracefully && !shutdown.isBySignal()) {
                 agent.cluster.forgetCluster();
             }

@@ -54,8 +54,8 @@ record LocalApiAddress(URI address, ClientTls tls) {
     }
 
     /**
-     * Returns TLS settings that skip server verification, which is unnecessary because only this
-     * agent listens on the address.
+     * Returns TLS settings that do not verify the server's certificate. Verification is
+     * unnecessary, because only this agent listens on the address.
      */
     private static ClientTls tls(Https https) {
         return new ClientTls(

@@ -16,8 +16,10 @@ import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
 /**
- * The {@code registry acl} subcommands other than create, read, update, delete and list. {@link
- * AclKind} implements those five.
+ * The {@code registry acl} subcommands that are specific to one operation, such as {@code
+ * bootstrap} and {@code check}. {@link AclKind} implements the create, read, update, delete and
+ * list commands for tokens, policies and roles. {@code AuthMethodCommands} implements them for auth
+ * methods and binding rules.
  */
 final class AclCommands {
     private static final int MAX_BOOTSTRAP_RETRIES = 60;

@@ -118,8 +118,9 @@ enum AclKind {
 
     /**
      * Copies the fields that the update preserves from the existing object into {@code body}. A
-     * token keeps each field unless a flag replaces it. A policy or role keeps its existing fields
-     * unless {@code -no-merge} is set.
+     * token keeps each field unless a flag replaces it. A policy or role keeps its lists of
+     * policies and identities, and each other field that no flag replaces. With {@code -no-merge},
+     * nothing is copied for a policy or role.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         Map<String, List<String>> lists =

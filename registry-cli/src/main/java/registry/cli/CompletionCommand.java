@@ -60,7 +60,8 @@ final class CompletionCommand {
 
     /**
      * Returns the completion candidates for the current word, not yet filtered by its prefix. The
-     * result is empty if the preceding flags are invalid or the agent cannot be queried.
+     * result is empty if the preceding flags are invalid, or if the candidates come from the agent
+     * and the query fails.
      *
      * @param preceding the words between the program name and the current word
      */

@@ -10,9 +10,9 @@ import registry.api.json.Json;
 
 /**
  * A JSON parser for agent responses that starts faster than Jackson. Jackson loads {@link
- * java.math.BigDecimal}, whose static initializer takes 50 ms of the 160 ms that a command runs.
- * This parser falls back to Jackson for floating-point numbers, integers beyond 64 bits and invalid
- * input.
+ * java.math.BigDecimal}, and initializing that class takes 50 ms. For comparison, a whole command
+ * takes 160 ms. This parser falls back to Jackson if the input is invalid, or if it contains a
+ * floating-point number or an integer that does not fit in a {@code long}.
  */
 final class FastJsonParser {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;

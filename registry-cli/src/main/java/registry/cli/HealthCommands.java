@@ -144,7 +144,8 @@ final class HealthCommands {
                     reports.add(Json.tree(KvCommands.value(key)));
                 }
             } catch (UncheckedIOException notAReport) {
-                // Any client can write keys under the prefix, so ignore values that are not JSON.
+                // Other clients may have written keys under this prefix, so ignore values that are
+                // not JSON.
             }
         }
         var formatter = new HealthFormatter(ZonedDateTime.now());

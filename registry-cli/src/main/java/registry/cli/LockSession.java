@@ -102,7 +102,8 @@ final class LockSession implements AutoCloseable {
 
     /**
      * Blocks until no renewal has succeeded for {@code RENEWAL_TIMEOUT}. At that point the session
-     * may soon expire, and another client could acquire the lock.
+     * may soon expire, and another client could acquire the lock. The first check happens one full
+     * timeout after this method is called.
      */
     void awaitRenewalOverdue() throws InterruptedException {
         long remaining = RENEWAL_TIMEOUT.toNanos();

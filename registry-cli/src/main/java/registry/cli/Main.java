@@ -35,7 +35,8 @@ public final class Main {
             Pattern.compile(
                     "acl check|catalog .*|checks history|kv get|members|snapshot inspect|status|validate|why");
 
-    // The sections of the top-level help. All other commands are listed as operator commands.
+    // These lists define the sections of the top-level help. All other commands are listed under
+    // "Operate the cluster".
     private static final List<String> INSPECT_COMMANDS =
             List.of("catalog", "checks", "info", "members", "monitor", "status", "why");
     private static final List<String> DATA_COMMANDS =

@@ -14,7 +14,7 @@ import registry.common.client.UrlQuery;
  * named after its session ID. The {@code .lock} key lists the holders and is updated with
  * check-and-set. A listed holder is ignored if it no longer holds its contender key.
  *
- * @param prefix the KV prefix, ending with a slash
+ * @param prefix the KV prefix, which is empty or ends with a slash
  */
 record SemaphoreLock(LockSession session, String prefix, int limit) implements ClusterLock {
     /**

@@ -212,7 +212,8 @@ final class TestClusterCommand {
     }
 
     /**
-     * Resumes or restarts all agents, and deletes the data that tests have stored and registered.
+     * Resumes or restarts all agents. Then deletes the keys, prepared queries, sessions, services,
+     * checks and external nodes that tests have created. ACL objects are kept.
      */
     private void reset() throws IOException, InterruptedException {
         for (TestAgent agent : agents.values()) {

@@ -136,9 +136,9 @@ class OutputTest {
 
     @Test
     void showsNoProgressWithoutTerminal() {
-        // Run an export on a terminal as a timing reference. It does not finish until its own
-        // progress line has been drawn, so the progress line without a terminal has had enough
-        // time to appear.
+        // The test must wait long enough for a progress line to appear. To do so, it runs an
+        // export whose standard error is a terminal. That export finishes only after it has drawn
+        // its own progress line twice.
         var terminal = new Terminal(System.in, System.out, System.err, Map.of(), false, false);
         var wasDrawn = new AtomicBoolean();
         try (var _ = Progress.start(terminal, () -> String.valueOf(wasDrawn.getAndSet(true)))) {

@@ -157,8 +157,9 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Applies a new configuration. Changes to sockets, file paths and the data directory take
-     * effect only after a restart.
+     * Applies a new configuration. The controller keeps using the HAProxy sockets, the HAProxy
+     * configuration path, the metrics address and the data directory lock that it started with.
+     * Restart the controller after changing any of these settings or the data directory.
      */
     void updateConfig(ControllerConfig config) {
         notifier.reloading();

@@ -144,7 +144,7 @@ abstract class ControllerFixture {
                 .untilAsserted(() -> assertThat(serving("web")).containsExactlyInAnyOrder(ports));
     }
 
-    /** Returns the server of the backend {@code web} that has the port. */
+    /** Returns the server with the given port in the backend {@code web}. */
     Slot server(int port) throws IOException {
         return find(
                 RealHaproxy.send(directory.resolve("ha.sock"), "show servers state").orElse(""),

@@ -66,7 +66,8 @@ final class FrozenWorkerTest extends ControllerFixture {
     }
 
     /**
-     * Opens a connection through HAProxy, and returns it once the writer has started to respond.
+     * Opens a connection through HAProxy and sends a request. Returns the connection after the
+     * first byte of the response has arrived.
      */
     private Socket connectToWriter() throws Exception {
         var client = new Socket(InetAddress.getLoopbackAddress(), frontend);

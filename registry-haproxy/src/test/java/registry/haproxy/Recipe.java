@@ -89,7 +89,8 @@ record Recipe(String title, String yaml, String template) {
                         .replace("/var/lib/registry-haproxy", directory + "/data")
                         .replace("/etc/haproxy/certs", directory + "/certs/shop.pem")
                         .replace("shop.internal", "localhost")
-                        // The backends of the test respond to checks on their own port.
+                        // Remove the separate health check port, because the test backends serve
+                        // health checks on their service port.
                         .replace("port 8008 ", "");
         return Pattern.compile("\\bbind\\b.*")
                 .matcher(local)

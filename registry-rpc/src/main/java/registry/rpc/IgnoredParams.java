@@ -18,9 +18,9 @@ public final class IgnoredParams {
     public static final String PARAM = "_ignored";
 
     /**
-     * The syntax of a parameter name on a write route. Other names cannot belong to any route and
-     * are not reported. A URL has at most 1,000 parameters, so limiting the length of a name also
-     * limits the size of the list.
+     * The syntax of the parameter names that write routes declare. A name with any other syntax
+     * cannot belong to a write route, so it is not reported. The length limit also bounds the size
+     * of the reported list, because a URL has at most 1,000 parameters.
      */
     private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
 

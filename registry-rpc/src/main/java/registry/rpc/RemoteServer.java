@@ -104,8 +104,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Returns the retriable error for an unresponsive server. If this client forwards requests, the
-     * server is the leader, and the message includes its address.
+     * Returns the retriable error for an unresponsive server. If this client forwards requests to
+     * the leader, the error message includes the leader's address.
      */
     private ApiException unresponsiveError() {
         return forwards

@@ -7,33 +7,34 @@ import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
 /**
- * The retry state of one RPC request. It decides whether to retry after each failed attempt. A
+ * The retry state of one RPC request, which decides after each failed attempt whether to retry. A
  * write that may have been applied is retried only if it has a {@link RequestId}. The state machine
  * deduplicates writes by that ID, so a retry never applies a write twice.
  *
- * <p>The retry deadline is initially one leader wait timeout after the start of the request. Each
- * failed attempt is then handled as follows:
+ * <p>A request is retried until its <em>retry deadline</em>. Initially, the deadline is the start
+ * time of the request plus the <em>leader wait timeout</em>, which is how long the request may wait
+ * for a leader. Each failed attempt is handled as follows:
  *
  * <ol>
- *   <li>If the attempt was slow, the deadline is reset to one leader wait timeout from now. An
- *       attempt is slow if it exceeded the server's maximum leader wait by more than a second. The
- *       server presumably had a leader for most of that time, as when a blocking query fails after
- *       several minutes. These resets stop at a cutoff, so that a series of slow failures cannot
- *       prolong the request forever.
+ *   <li>If the attempt was slow, the leader wait timeout starts over. An attempt is slow if it took
+ *       over a second longer than the server may wait for a leader. In that case the server
+ *       presumably had a leader for most of the attempt. An example is a blocking query that fails
+ *       after several minutes. After a fixed cutoff time, slow attempts no longer extend the
+ *       deadline, so they cannot prolong the request forever.
  *   <li>The error is classified by its {@link Kind}:
  *       <ul>
  *         <li>{@code NO_LEADER} is retriable, because the attempt had no effect.
- *         <li>{@code UNKNOWN} (the write may have been applied) is retriable only with a request
- *             ID. The first such error also resets the deadline, to at least two seconds from now,
- *             to allow time to learn the outcome.
+ *         <li>{@code UNKNOWN} means that the write may have been applied. It is retriable only if
+ *             the write has a request ID. The first such error also restarts the leader wait
+ *             timeout, with a minimum of two seconds. This allows time to learn the outcome.
  *         <li>{@code OVERLOADED} is retriable only after an unknown outcome. Otherwise it is
  *             reported to the caller as backpressure.
- *         <li>A {@linkplain Kind#isRejection rejection} or {@code RESULT_LOST} is reported
- *             unchanged, even after an unknown outcome, because it states the outcome of the write.
+ *         <li>A {@linkplain Kind#isRejection rejection} or {@code RESULT_LOST} states the outcome
+ *             of the write. It is therefore reported unchanged, even after an unknown outcome.
  *         <li>Any other error ends the request with the {@linkplain #finalError final error}.
  *       </ul>
- *   <li>A retriable error leads to a retry if the deadline has not passed, and otherwise ends the
- *       request with the final error. The deadline never aborts an attempt in progress.
+ *   <li>After a retriable error, the request is retried if the deadline has not passed. Otherwise
+ *       it ends with the final error. The deadline never aborts an attempt in progress.
  * </ol>
  *
  * <p>All timestamps are {@link System#nanoTime} values. No method blocks. This class is not
@@ -52,7 +53,9 @@ public final class RetryState {
     private final int maxServerLeaderWaitMillis;
     private final long leaderWaitTimeoutNanos;
 
-    /** The time after which a slow attempt no longer resets the retry deadline. */
+    /**
+     * The {@link System#nanoTime} after which slow attempts no longer extend the retry deadline.
+     */
     private final long resetCutoffNanos;
 
     private long retryDeadlineNanos;

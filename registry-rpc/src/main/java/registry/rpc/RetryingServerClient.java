@@ -63,8 +63,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     protected static final long IDLE_CHECK_INTERVAL_MILLIS = 2_000;
 
     /**
-     * The delay between waking the health check thread and its next check. It gives a new
-     * connection time to become usable, and lets a short write complete without causing a check.
+     * How long the health check thread waits after it is woken before it runs a check. The delay
+     * gives a new connection time to become usable. It also lets a short write complete, in which
+     * case no check is needed.
      */
     private static final long WAKEUP_DELAY_MILLIS = 50;
 

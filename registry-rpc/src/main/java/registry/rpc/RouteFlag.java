@@ -4,7 +4,10 @@ package registry.rpc;
  * A route property that controls generic request handling, in the agent's HTTP API or on a server.
  */
 public enum RouteFlag {
-    /** Rejects {@code ?ns} and {@code X-Consul-Namespace}, because namespaces are not supported. */
+    /**
+     * Rejects a {@code ?ns} parameter or an {@code X-Consul-Namespace} header with any value other
+     * than {@code default}, because namespaces are not supported.
+     */
     NAMESPACED,
     /** Rejects a {@code ?dc} other than the agent's own datacenter. */
     DATACENTER,

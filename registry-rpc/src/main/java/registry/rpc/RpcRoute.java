@@ -30,8 +30,9 @@ public interface RpcRoute {
         QUERY,
 
         /**
-         * Reads information that only the leader has, such as Autopilot's view of the servers.
-         * Never blocks on an index, ignores the consistency mode, and is safe to retry.
+         * Runs on the leader without changing any state, for example to read Autopilot's view of
+         * the servers. Never blocks on an index, ignores the consistency mode, and is safe to
+         * retry.
          */
         LEADER_QUERY,
 

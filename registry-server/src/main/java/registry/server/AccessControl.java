@@ -68,8 +68,9 @@ final class AccessControl implements AclFilter {
         try {
             return tokens.resolve(state, credential.secret());
         } catch (ApiException e) {
-            // A new token may not have been replicated here yet. Only a leader that has created
-            // the built-in tokens can say that a token does not exist.
+            // The token may be new and not yet replicated to this server. Report it as unknown
+            // only if this server is the leader and has already created the built-in tokens.
+            // Otherwise return a retriable error.
             boolean isAuthoritative =
                     consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
             throw isAuthoritative ? e : ApiException.noLeader();
@@ -100,9 +101,11 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Returns whether the response should report that ACLs filtered its results. If the caller may
-     * not read the service or node named in the request, the result depends only on the caller's
-     * permissions. It therefore does not reveal whether that service or node exists.
+     * Returns whether the response should report that ACLs filtered its results.
+     *
+     * <p>The request may name a service or node that the caller may not read. In that case the
+     * return value depends only on the caller's permissions, so it does not reveal whether the
+     * service or node exists.
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {

@@ -65,7 +65,10 @@ class ExpensiveReadsTest {
         return read(TxnEndpoint.READ.name(), txn.formatted(prefix));
     }
 
-    /** Acquires all permits of the flooding client, as its concurrent reads would. */
+    /**
+     * Acquires all of the permits for expensive reads that {@code FLOODER} may hold, to simulate
+     * many concurrent reads from that client.
+     */
     private static ClientQuota.Permit occupy() throws InterruptedException {
         return ClientQuota.LONG_READS_PER_CLIENT.acquire(FLOODER, Long.MAX_VALUE);
     }

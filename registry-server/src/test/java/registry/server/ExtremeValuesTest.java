@@ -132,7 +132,10 @@ class ExtremeValuesTest {
                     "POST /v1/acl/",
                     "DELETE /v1/acl/");
 
-    /** Valid JSON values by {@code Type.Field} or by field. An empty list means absent. */
+    /**
+     * The valid JSON values of each field. A key is either {@code Type.Field} or a bare field name.
+     * An empty list means that the field is valid only if it is omitted.
+     */
     private static final Map<String, List<String>> VALID =
             Map.ofEntries(
                     entry("Node", strings("a", "b", "A")),
@@ -419,7 +422,8 @@ class ExtremeValuesTest {
                     round < MIN_ROUNDS || round < MAX_ROUNDS && !neverApplied.isEmpty();
                     round++) {
                 for (int i = 0; i < 8 * types.size(); i++) {
-                    // Start with one valid command of each type: ACL bootstrap succeeds only once.
+                    // Start with one valid command of each type. ACL bootstrap succeeds only once,
+                    // so a later valid attempt could be too late.
                     boolean firstPass = round == 0 && i < types.size();
                     json.setExtremeRate(firstPass ? 0 : json.pick(EXTREME_RATES));
                     Class<? extends Op<?>> type =
@@ -460,7 +464,10 @@ class ExtremeValuesTest {
         archive = test.server.privilegedClient().call(save).body();
     }
 
-    /** Replaces the server's state by its own snapshot twice. The snapshots must be identical. */
+    /**
+     * Takes a snapshot and reloads it twice. Asserts that a new snapshot after each reload is
+     * identical to the original.
+     */
     private void assertSnapshotRoundTrips() throws IOException {
         // The lock prevents the leader's background tasks from applying commands in the meantime.
         synchronized (test.consensus) {

@@ -69,7 +69,10 @@ class PermissionChangeTest {
         return TokenContext.as("root", () -> test.write(route, id, body));
     }
 
-    /** Updates the policy with the ID, or creates one if the ID is empty, and returns its ID. */
+    /**
+     * Updates the policy with the given ID, or creates a policy if {@code id} is empty. Returns the
+     * ID of the policy.
+     */
     private String policy(String id, String name, String rules) {
         String route = "PUT /v1/acl/policy" + (id.isEmpty() ? "" : "/");
         return write(route, id, Map.of("Name", name, "Rules", rules)).path("ID").asText();
@@ -130,8 +133,8 @@ class PermissionChangeTest {
         policy("", "second", services("two"));
         String[] secrets = {"token=" + token("first")[1], "token=" + token("second")[1]};
 
-        // The epoch is odd while the first token may read the shared service or its policy is
-        // being changed.
+        // The epoch is odd from just before the first token gains access to the shared service
+        // until just after the token loses that access.
         var epoch = new AtomicInteger();
         var running = new CompletableFuture<Void>();
         Thread changes =

@@ -290,9 +290,10 @@ public final class TestServer implements AutoCloseable {
     /**
      * Builds a query.
      *
-     * @param name the name in the path, or the body of a query that takes one
-     * @param params parameters such as {@code "tag=a"}, or flag names; {@code "token=secret"} sets
-     *     the caller's token
+     * @param name the name in the request path. If the route takes a request body, this is the body
+     *     instead.
+     * @param params query parameters such as {@code "tag=a"} or {@code "recurse"}. The special
+     *     parameter {@code "token=secret"} sets the caller's token.
      */
     public static ServerRequest query(
             String method, String name, long minIndex, Duration maxWait, String... params) {

@@ -90,8 +90,9 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     }
 
     /**
-     * Removes all keys, sessions, prepared queries, services and checks, and restarts killed or
-     * frozen agents. Raft indexes are not reset.
+     * Removes all keys, sessions, prepared queries, services and checks, except for the built-in
+     * {@code consul} service and serfHealth checks. Also restarts killed agents and resumes frozen
+     * ones. Raft indexes are not reset.
      */
     public void reset() {
         send("reset");

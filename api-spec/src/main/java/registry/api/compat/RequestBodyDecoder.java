@@ -44,8 +44,9 @@ public final class RequestBodyDecoder {
             Set.of("", Duration.ZERO, Json.mapper().createObjectNode());
 
     /**
-     * The fields of unsupported Consul features. Current Consul clients always send them, so they
-     * are accepted if they are unset or have the value {@code default}.
+     * The fields of unsupported Consul features. Current Consul clients may send these fields even
+     * if they do not use the features. Such a field is therefore accepted if it is unset or has the
+     * value {@code default}.
      */
     private static final Set<String> UNSUPPORTED =
             Set.of(

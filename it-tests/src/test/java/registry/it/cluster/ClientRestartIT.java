@@ -79,7 +79,10 @@ final class ClientRestartIT {
         assertThat(actual).as("after SIG" + signal).isEqualTo(expected);
     }
 
-    /** Returns the passing instances and the lock, with indexes that reveal any change. */
+    /**
+     * Returns the API responses for the passing instances of {@code web} and for the lock key. The
+     * responses include modify indexes, so even a temporary change alters the result.
+     */
     private static String state(Node server) throws Exception {
         return server.client().get("/v1/health/service/web?passing", TIMEOUT).text()
                 + server.client().get("/v1/kv/lock", TIMEOUT).text();

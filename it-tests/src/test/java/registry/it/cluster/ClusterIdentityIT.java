@@ -146,9 +146,9 @@ final class ClusterIdentityIT {
 
             server.kill();
 
-            // The stray server's address is in retry_join, but the client must not switch to its
-            // cluster. The stray server was already responding while the client's own server was
-            // running, so it cannot be a replacement.
+            // The client has joined the stray server, but must not switch to the stray cluster.
+            // The stray server cannot be a replacement, because it was already responding while
+            // the client's own server was running.
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
@@ -214,7 +214,8 @@ final class ClusterIdentityIT {
                     };
             consistently(clustersAreSeparate);
 
-            // After a restart the server takes the address from serf/members.json.
+            // The dead host's address is stored in the server's serf/members.json. A restarted
+            // server contacts that address, and the clusters must still stay separate.
             server.kill();
             server.restart();
             consistently(clustersAreSeparate);
@@ -452,7 +453,10 @@ final class ClusterIdentityIT {
         return cluster.prepareGuest(name, address, config);
     }
 
-    /** Starts a client agent with an instance of {@code web}, and does not wait for it. */
+    /**
+     * Starts a client agent that registers the service {@code web} and joins {@code seeds}. Returns
+     * without waiting for the agent to become ready.
+     */
     private static Node startClient(
             Cluster cluster,
             String name,
@@ -471,7 +475,10 @@ final class ClusterIdentityIT {
         eventually().until(() -> put(agent, "/v1/kv/cluster", clusterName).isOk());
     }
 
-    /** Returns the name of the cluster that serves the agent's stale reads, such as DNS queries. */
+    /**
+     * Returns the name of the cluster that serves a stale read on this agent, or {@code NO_CLUSTER}
+     * if the read fails. DNS queries also use stale reads.
+     */
     private static String clusterOf(Node agent) throws InterruptedException {
         return clusterOf(agent, "stale");
     }

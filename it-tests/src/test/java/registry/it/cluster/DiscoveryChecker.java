@@ -77,7 +77,10 @@ final class DiscoveryChecker {
      */
     private final Map<Source, String> pending = new HashMap<>();
 
-    /** The first message for each rule and source. */
+    /**
+     * The message of the first violation for each combination of rule and source. Later violations
+     * of the same combination are not recorded.
+     */
     private final Map<List<Object>, String> violations = new LinkedHashMap<>();
 
     private @Nullable Expectation expectation;
@@ -108,7 +111,7 @@ final class DiscoveryChecker {
         markerRequiredSince = now;
     }
 
-    /** Replaces the expectation and restarts the deadline. */
+    /** Sets the responses that are expected from now on, and restarts the convergence deadline. */
     synchronized void expect(Expectation next, long now) {
         expectation = next;
         expectedSince = now;
@@ -136,7 +139,7 @@ final class DiscoveryChecker {
         pending.keySet().forEach(source -> reportDivergence(source, now));
     }
 
-    /** Checks a successful response. */
+    /** Checks a successful response against the three rules, and records any violation. */
     synchronized void onResponse(Source source, long sent, long received, Response response) {
         if (checkCluster(source, sent, response) && source.query() != Query.DNS) {
             checkAge(source, sent, response);

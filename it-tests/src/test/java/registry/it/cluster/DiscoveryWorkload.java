@@ -49,8 +49,9 @@ final class DiscoveryWorkload extends Workload {
                     Map.of("tcp", "127.0.0.1:" + PORT, "interval", "1s"));
 
     /**
-     * The {@code service} value for a guest agent. Its fixed address identifies the instance as
-     * foreign even if the guest reuses the address of a cluster node.
+     * The value of the {@code service} configuration key for an agent of another cluster. The
+     * instance has a fixed address, so the checker recognizes it as foreign even if its agent
+     * reuses the address of a cluster node.
      */
     static final Map<String, Object> FOREIGN_SERVICE =
             Map.of("name", "web", "address", "192.0.2.1");
@@ -259,7 +260,7 @@ final class DiscoveryWorkload extends Workload {
         try {
             client.put("/v1/catalog/register", registration.getBytes(UTF_8), QUERY_TIMEOUT);
         } catch (IOException e) {
-            // Another server advances the index.
+            // Ignore the failure, because the workers of the other servers also advance the index.
         }
         LockSupport.parkNanos(QUERY_INTERVAL.multipliedBy(2).toNanos());
     }

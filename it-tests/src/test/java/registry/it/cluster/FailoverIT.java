@@ -187,8 +187,8 @@ final class FailoverIT {
         counters.forEach(Worker::start);
         await().until(() -> counters.getFirst().successCount.get() > 1);
         watchers.forEach(Worker::start);
-        // Watchers come first so that they are closed first. Only a running counter wakes their
-        // blocking queries.
+        // Put the watchers first, so that they are closed while the counters are still running.
+        // Otherwise, closing a watcher would block until its query times out.
         var workers = new ArrayList<Worker>(watchers);
         workers.addAll(counters);
         for (Scenario scenario : SCENARIOS) {

@@ -54,7 +54,7 @@ enum Fault {
         DISCONNECTED,
         /** The victims may keep running or exit. */
         MAY_EXIT,
-        /** The victims are stopped, and no agent can reach a quorum. */
+        /** At least two of the three servers are stopped, so the cluster has no quorum. */
         NO_QUORUM
     }
 
@@ -74,8 +74,8 @@ enum Fault {
     }
 
     /**
-     * Returns whether the fault tests service discovery, and must therefore last until discovery
-     * has converged.
+     * Returns whether the fault tests service discovery. If the cluster keeps its quorum, such a
+     * fault lasts until discovery has converged.
      */
     boolean targetsDiscovery() {
         return switch (this) {

@@ -59,7 +59,10 @@ final class HungServerDiskIT {
         await().atMost(TIMEOUT).ignoreException(IOException.class).untilAsserted(assertion);
     }
 
-    /** Checks that a server with a hung disk forwards writes and serves current stale reads. */
+    /**
+     * Asserts that a server with a hung disk still accepts a write, and that a stale read on that
+     * server then returns the new value.
+     */
     private static void assertServesRequests(Node hung) {
         eventually(() -> assertThat(put(hung, "second")).contains("true"));
         eventually(() -> assertThat(get(hung, "/v1/kv/key?raw&stale")).isEqualTo("second"));

@@ -43,9 +43,9 @@ final class LinearizabilityChecker {
     private final Map<String, BitSet> rejectedSwaps = new HashMap<>();
 
     /**
-     * The values that the register may need to hold so that indeterminate swaps can produce an
-     * observed value. If an indeterminate swap writes an observed value or a value in this set, the
-     * value that the swap expects is also in this set.
+     * The values from which a chain of indeterminate swaps leads to an observed value. For example,
+     * suppose that a read returned C, and that indeterminate swaps change A to B and B to C. This
+     * set then contains A and B.
      */
     private final Set<String> prerequisiteValues = new HashSet<>();
 
@@ -56,9 +56,12 @@ final class LinearizabilityChecker {
     private record Configuration(BitSet linearized, String value) {}
 
     /**
-     * One step on the search path.
+     * One step on the search path, which linearizes one operation.
      *
-     * @param forced whether backtracking can skip the alternatives to this step
+     * @param operation the index of the operation
+     * @param before the value of the register before the operation
+     * @param forced whether this step is the only one worth trying. Backtracking does not try
+     *     alternatives to a forced step.
      */
     private record Choice(int operation, String before, boolean forced) {}
 
@@ -175,8 +178,9 @@ final class LinearizabilityChecker {
         }
         Optional<Integer> observer = firstRemaining(observers, value);
         if (observer.isPresent()) {
-            // This operation must be linearized before the value changes. It is either a swap or
-            // not yet eligible, because the loop above would have chosen an eligible read.
+            // An operation that observed the current value must be linearized before the value
+            // changes, so it is the only candidate. The loop above has already handled eligible
+            // reads. This operation is therefore a swap, or it is not eligible yet.
             return observer.get() >= from
                             && observer.get() < end
                             && apply(operations.get(observer.get()), value).isPresent()
@@ -216,10 +220,15 @@ final class LinearizabilityChecker {
 
     /**
      * Returns whether an indeterminate operation could explain the result of a remaining operation.
-     * This is true if the value that it writes is observed later or is in {@code
-     * prerequisiteValues}. It is also true if a remaining rejected swap expects the current value,
-     * because that value must then be overwritten first. Trying any other indeterminate operation
-     * would only double the search space.
+     * The search skips all other indeterminate operations, because each would double the search
+     * space. An operation is relevant in three cases:
+     *
+     * <ul>
+     *   <li>A remaining operation observed the value that it writes.
+     *   <li>The value that it writes is in {@code prerequisiteValues}.
+     *   <li>A remaining rejected swap expects the current value. That value must be overwritten
+     *       before the swap can be rejected.
+     * </ul>
      */
     private boolean isRelevant(Operation indeterminate, String value) {
         String written =

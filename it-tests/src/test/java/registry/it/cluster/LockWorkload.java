@@ -206,7 +206,7 @@ final class LockWorkload extends Workload {
                 }
             }
         } catch (IOException e) {
-            // The fencing token is not checked for this holder.
+            // Fall through and return 0, which skips the fencing token check for this holder.
         }
         return 0;
     }

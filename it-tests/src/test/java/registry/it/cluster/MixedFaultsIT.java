@@ -40,11 +40,13 @@ final class MixedFaultsIT {
     private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(30);
 
     /**
-     * The timing of a run.
+     * The timing parameters of a test run.
      *
      * @param requestInterval the pause between two requests of a workload
+     * @param faults how long faults stay active
      * @param deadline how long discovery may take to converge
-     * @param ageTolerance by how much a stale response may understate its age
+     * @param ageTolerance the maximum amount by which a stale response may report a lower age than
+     *     its real age
      */
     private record Timing(
             Duration requestInterval, Durations faults, Duration deadline, Duration ageTolerance) {}
@@ -90,7 +92,8 @@ final class MixedFaultsIT {
     /**
      * Runs all workloads while injecting faults, and asserts that there are no violations.
      *
-     * @param shouldContinue decides from the number of injected faults whether to inject another
+     * @param shouldContinue receives the number of faults injected so far, and returns whether to
+     *     inject another one
      */
     private static void runWithFaults(
             Cluster.Builder plan, List<Fault> faults, IntPredicate shouldContinue, Timing timing)

@@ -39,8 +39,8 @@ final class Nemesis {
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The write timeout after a loss of quorum. It includes restarting all agents, which can be
-     * slow on an overloaded host.
+     * The time within which a write must succeed after a loss of quorum. It is long because all
+     * agents may have to restart first, which is slow on an overloaded host.
      */
     private static final Duration WRITE_TIMEOUT_AFTER_QUORUM_LOSS = Duration.ofSeconds(180);
 
@@ -78,9 +78,10 @@ final class Nemesis {
     /**
      * The durations for which faults stay active.
      *
-     * @param maxRandom the upper bound of the random duration of a fault
+     * @param maxRandom the upper bound of the random part of a fault's duration
      * @param discoveryFault the minimum duration of a fault that {@linkplain Fault#targetsDiscovery
-     *     targets discovery}. Such a fault also stays active until discovery has converged.
+     *     targets discovery}. If the cluster keeps its quorum, such a fault also stays active until
+     *     discovery has converged.
      */
     record Durations(Duration maxRandom, Duration discoveryFault) {}
 
@@ -140,9 +141,12 @@ final class Nemesis {
     }
 
     /**
-     * Keeps the fault active and measures its effects. A fault that targets discovery lasts until
-     * discovery has converged. Any other fault has a 50% chance of ending at a random time instead,
-     * possibly before it has been detected.
+     * Keeps the fault active and measures its effects. The minimum duration is fixed for a fault
+     * that targets discovery, and random for any other fault.
+     *
+     * <p>If the cluster keeps its quorum, this method also waits for a successful write. It then
+     * waits for discovery to converge if the fault targets discovery, and otherwise with a
+     * probability of 50%. A fault can therefore end before it has been detected.
      */
     private void holdFault(Fault faultType, List<Node> victims) {
         long startNanos = System.nanoTime();
@@ -345,9 +349,9 @@ final class Nemesis {
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();
-        // A recovery loses any write that reached only the lost servers. To avoid this, kill one
-        // of those servers and commit a write first. That write needs the survivor for its quorum,
-        // so the survivor must catch up with all acknowledged writes.
+        // A recovery would lose any write that the survivor has not replicated. To prevent this,
+        // kill one of the other two servers and commit a write. The quorum for that write must
+        // include the survivor, so the survivor then has all acknowledged writes.
         lost.getFirst().kill();
         timeToWrite(Fault.OLD_SERVERS_RETURN, List.of(survivor));
         cluster.kill(List.of(lost.getLast(), survivor));
@@ -429,8 +433,8 @@ final class Nemesis {
         var written = new CountDownLatch(1);
         Duration limit = faultType.keepsQuorum() ? WRITE_TIMEOUT : WRITE_TIMEOUT_AFTER_QUORUM_LOSS;
         while (System.nanoTime() - startNanos < limit.toNanos()) {
-            // Do not use the seeded generator here, because the number of attempts varies between
-            // runs.
+            // Do not use the seeded generator here. The number of attempts varies between runs, so
+            // the later faults would not be reproducible from the seed.
             Node node = agents.get(ThreadLocalRandom.current().nextInt(agents.size()));
             String key = "/v1/kv/pulse/" + probeCount.incrementAndGet();
             Thread.ofVirtual()

@@ -11,9 +11,11 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Starts agents of other clusters as guests on the network of the cluster under test. Former
- * servers of the cluster under test can also be started as guests. Every other guest registers
- * {@link DiscoveryWorkload#FOREIGN_SERVICE}.
+ * Starts agents of other clusters as guests on the network of the cluster under test. Each of these
+ * agents registers {@link DiscoveryWorkload#FOREIGN_SERVICE}.
+ *
+ * <p>This class can also start former servers of the cluster under test as guests. Those servers do
+ * not register the foreign service.
  */
 final class OtherClusters {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -33,7 +35,9 @@ final class OtherClusters {
         return server;
     }
 
-    /** Starts a client agent that joins this server, and waits until it responds. */
+    /**
+     * Starts a client agent that joins this server, and waits until the client responds or exits.
+     */
     Node startClient(String address, Node server) {
         Node client = prepare(address, Map.of("retry_join", List.of(server.address())));
         client.spawn();
@@ -56,8 +60,9 @@ final class OtherClusters {
     }
 
     /**
-     * Starts stopped servers again with their names, addresses and data, and waits until they
-     * respond. They run as guests, so that the workloads do not send requests to them directly.
+     * Starts stopped servers again with their names, addresses and data, and waits until each
+     * responds or exits. They run as guests, so that the workloads do not send requests to them
+     * directly.
      */
     void startOldServers(List<Node> servers) {
         var config =

@@ -116,8 +116,9 @@ final class WriteOutcomes extends Workload {
     }
 
     /**
-     * Opens and closes the gate once. Closing the gate invalidates the sessions that were created
-     * while it was open, so this method records those sessions first.
+     * Opens the gate and then closes it. Closing the gate invalidates all sessions that were
+     * created while it was open. This method therefore records the existing sessions before it
+     * closes the gate.
      */
     private void cycleGate(RegistryClient client) throws InterruptedException {
         try {

@@ -32,7 +32,10 @@ final class AgentConfigurationPage {
             all other keys require a restart.
             """;
 
-    /** A quoted literal, or a word that is a key because it contains an underscore or a dot. */
+    /**
+     * A quoted literal, or a word that may be a configuration key because it contains an underscore
+     * or a dot.
+     */
     private static final Pattern LITERAL_OR_KEY =
             Pattern.compile("\"([^\"]*)\"|\\b[a-z]+(?:[._][a-z0-9]+)+\\b");
 

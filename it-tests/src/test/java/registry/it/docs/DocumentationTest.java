@@ -82,8 +82,9 @@ final class DocumentationTest {
     }
 
     /**
-     * {@code sh run} is run by DocumentedCommandsIT; the pages on installation and migration have
-     * their own.
+     * Verifies that every shell block is marked {@code sh run} or {@code sh example}.
+     * DocumentedCommandsIT runs the blocks that are marked {@code sh run}. The pages in {@code
+     * PAGES_WITH_OWN_TEST} are exempt, because other tests run their commands.
      */
     @Test
     void eachShellBlockIsMarkedAsRunOrExample() throws Exception {

@@ -81,7 +81,8 @@ final class HaproxyConfigurationPage {
         if (schema.path("additionalProperties").isObject()) {
             describeChildren(path + ".*", resolve(schema.get("additionalProperties")));
         }
-        // A list form repeats the keys of the single form.
+        // A key may accept either one object or a list of such objects. Skip the list alternative,
+        // because it would describe the same keys again.
         schema.path("oneOf")
                 .valueStream()
                 .filter(form -> !form.has("items"))

@@ -57,8 +57,9 @@ record MetricsPage(Path repository) {
     }
 
     /**
-     * Adds the metrics of a file whose lines are {@code [Heading]} or start with name, type, labels
-     * and help.
+     * Adds a table for each section of a {@code metrics.txt} file. A line of the form {@code
+     * [Heading]} starts a section. Each metric is one line whose first columns are the name, type,
+     * labels and help text, separated by {@code |}.
      */
     private void addTables(Markdown page, String file) throws IOException {
         var rows = new ArrayList<List<String>>();
@@ -89,7 +90,8 @@ record MetricsPage(Path repository) {
                 .valueStream()
                 .flatMap(group -> group.get("rules").valueStream())
                 .map(rule -> {
-                    // The link test of the documentation then also checks the links of the alerts.
+                    // Convert the runbook URL to a relative link, so that DocumentationTest
+                    // verifies that its target exists.
                     String guide =
                             rule.requiredAt("/annotations/runbook_url")
                                     .asText()

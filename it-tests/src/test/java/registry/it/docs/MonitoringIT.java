@@ -203,7 +203,10 @@ final class MonitoringIT {
                 Launcher.startRegistryHaproxy(file, directory.resolve("registry-haproxy.log")));
     }
 
-    /** Returns the dashboard's queries, and each selector in them and in the alerts. */
+    /**
+     * Returns the PromQL queries that must return data. These are the dashboard's queries, and each
+     * metric selector that appears in the dashboard or in the alerting rules.
+     */
     private static Set<String> queries() throws IOException {
         String dashboard =
                 Files.readString(DASHBOARD)
@@ -242,7 +245,10 @@ final class MonitoringIT {
         return new ObjectMapper().readTree(response.body()).requiredAt("/data/result");
     }
 
-    /** An agent repeats the name of a metric as its help text if metrics.txt does not list it. */
+    /**
+     * Asserts that the help text of each metric is a sentence. If metrics.txt does not list a
+     * metric, the agent uses the metric's name as the help text, and this assertion fails.
+     */
     private static void assertEachMetricHasHelp(String exposition) {
         assertThat(exposition.lines().filter(line -> line.startsWith("# HELP ")))
                 .isNotEmpty()

@@ -39,9 +39,10 @@ final class OpenApiIT {
     private static final String JSON_SCHEMA = "/content/application~1json/schema";
 
     /**
-     * The requests that create the state for the reads. The columns are the operation ID, the
-     * expected status, the query string, the request body, and {@code variable=field} to save a
-     * field of the response for later paths.
+     * The write requests that create the data for the read requests. Each line has five columns:
+     * the operation ID, the expected status, the query string, the request body, and an optional
+     * {@code variable=field}. The last column saves a field of the response in a variable that
+     * later requests can use.
      */
     private static final String WRITES =
             """
@@ -241,7 +242,11 @@ final class OpenApiIT {
         return value;
     }
 
-    /** Fills in the variables of a path. {@code {id}} is named by the preceding segment. */
+    /**
+     * Replaces the variables in a path template with their values. The variable {@code {id}} takes
+     * its name from the resource that precedes it. For example, {@code /policy/{id}} uses the
+     * variable {@code policy}.
+     */
     private String expand(String template) {
         String named = template.replaceFirst("/([\\w-]+)/(id/)?\\{id}", "/$1/$2{$1}");
         return VARIABLE.matcher(named)

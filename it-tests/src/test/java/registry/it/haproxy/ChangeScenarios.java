@@ -279,8 +279,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
     }
 
     /**
-     * Returns when the first successful request that was scheduled after {@code since} completed,
-     * or 0 if there is none.
+     * Returns the earliest completion time of the successful requests that were scheduled after
+     * {@code since}, or 0 if there is no such request.
      */
     private static long firstSuccess(LoadGenerator load, long since) {
         return load.samples().stream()

@@ -114,8 +114,13 @@ record FaultScenarios(HaproxyEnvironment site) {
     }
 
     /**
-     * The times from reporting a check status to the registry until HAProxy has removed or restored
-     * the instance, and the number of failed requests.
+     * The result of repeatedly setting checks to critical and back to passing.
+     *
+     * @param removalMillis the times from reporting a critical status until HAProxy has removed the
+     *     instance
+     * @param restoreMillis the times from reporting a passing status until HAProxy has restored the
+     *     instance
+     * @param failed the number of failed requests
      */
     record CheckResult(List<Double> removalMillis, List<Double> restoreMillis, int failed) {}
 

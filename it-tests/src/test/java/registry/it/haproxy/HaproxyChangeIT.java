@@ -52,7 +52,7 @@ final class HaproxyChangeIT {
                 .as("backends still served during the outage")
                 .isEqualTo(HaproxyEnvironment.BACKENDS);
         assertThat(outage.catchUpMillis()).isLessThan(MAX_DELAY_MILLIS);
-        // The restarted controller takes the report over from its predecessor's session.
+        // After its restart, registry-haproxy must lock the report's key with a new session.
         awaitReport(session -> !session.equals(oldSession));
     }
 
@@ -131,7 +131,10 @@ final class HaproxyChangeIT {
         assertThat(registry.get(key, TIMEOUT).text()).contains(session);
     }
 
-    /** Waits until a matching session holds the controller's report, and returns its KV entry. */
+    /**
+     * Waits until the KV entry with the report of {@code registry-haproxy} is locked by a session
+     * whose ID matches the predicate. Returns that entry.
+     */
     private static JsonNode awaitReport(Predicate<String> session) {
         String reports = "/v1/kv/registry-haproxy/?recurse";
         return Awaitility.await()

@@ -21,8 +21,9 @@ import java.util.TreeSet;
  */
 record HaproxySocket(Path worker, Path master) {
     private static final int RUNNING = 2;
-    // These flags are FMAINT, RMAINT, FDRAIN and IDRAIN. CMAINT is omitted because it stays set on
-    // a server that was configured as disabled, even after the server is enabled.
+    // The mask consists of HAProxy's admin state flags FMAINT, RMAINT, FDRAIN and IDRAIN. It omits
+    // CMAINT, which marks a server as disabled in the configuration file. That flag stays set even
+    // after the server has been enabled at runtime.
     private static final int NOT_SERVING_MASK = 0x01 | 0x20 | 0x08 | 0x10;
 
     /** One line of {@code show servers state}. */

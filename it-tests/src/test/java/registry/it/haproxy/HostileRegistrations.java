@@ -155,8 +155,8 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
         services.add(service("port-negative", "127.0.0.1", -1));
         services.add(service("any", "0.0.0.0", 80));
         services.add(service("many", "224.0.0.1", 80));
-        // These instances have unusual IDs but valid addresses, so HAProxy may get servers for
-        // them. Nothing listens on those addresses.
+        // These instances have unusual IDs but valid addresses, so registry-haproxy may add them
+        // to HAProxy. Nothing listens on their addresses.
         services.add(service("long-" + "x".repeat(70_000), "127.0.0.77", 81));
         services.add(service("control-\u0001\u0007\u001b[2J", "127.0.0.77", 82));
         services.add(service("ünïcødé-\u2028-\uD83D\uDE00", "127.0.0.77", 83));
@@ -170,7 +170,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
                                 "%d", "" + injectedPort));
             }
             int port = random.nextInt(4) == 0 ? random.nextInt(-70_000, 140_000) : 80;
-            // The question mark ensures that the address is never valid by chance.
+            // Append a question mark, so that the random text can never form a valid address.
             services.add(service("gen-" + number + "-" + text, text + "?", port));
         }
         return services;

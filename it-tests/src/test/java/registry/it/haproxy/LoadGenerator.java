@@ -170,8 +170,8 @@ final class LoadGenerator implements AutoCloseable {
     }
 
     /**
-     * Blocks until the generator has sent as many more requests as its rate schedules in {@code
-     * time}.
+     * Lets the load run for about {@code time}. This method counts requests instead of measuring
+     * time: it blocks until the generator has sent {@code time} multiplied by the request rate.
      */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);

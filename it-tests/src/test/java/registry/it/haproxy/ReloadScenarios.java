@@ -108,8 +108,9 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     }
 
     /**
-     * Which of the other processes, the registry agent and {@code registry-haproxy}, keep running
-     * while HAProxy is killed and restarted.
+     * The processes that keep running while HAProxy is killed and restarted. With {@code ALL}, both
+     * the agent and {@code registry-haproxy} keep running. With {@code NO_REGISTRY}, only {@code
+     * registry-haproxy} does, and with {@code NONE}, neither does.
      */
     enum RunningProcesses {
         ALL,

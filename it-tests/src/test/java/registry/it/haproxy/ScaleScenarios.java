@@ -23,8 +23,8 @@ import registry.it.Ports;
  */
 record ScaleScenarios(
         HaproxyEnvironment site, int services, int instancesPerService, List<Integer> ports) {
-    // The first this many changes are all deregistrations. Afterward, about this many instances
-    // are deregistered at any time.
+    // This is the number of deregistrations at the start of a run. Later changes alternate between
+    // deregistration and registration, so about this many instances stay absent.
     private static final int ABSENT_INSTANCES = 60;
     private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(30);
 
@@ -202,10 +202,12 @@ record ScaleScenarios(
     }
 
     /**
-     * Makes one change and returns the milliseconds until HAProxy has applied it. After the initial
-     * removals, even-numbered changes deregister an instance and odd-numbered changes register one
-     * again. An instance is registered again only after its removal was seen in HAProxy. Otherwise,
-     * the measurement could miss the removal.
+     * Deregisters or registers one instance, and returns the milliseconds until HAProxy has applied
+     * the change. The first {@code ABSENT_INSTANCES} changes are deregistrations. After that,
+     * even-numbered changes are deregistrations and odd-numbered changes are registrations.
+     *
+     * <p>An instance is registered again only after HAProxy has removed it. Otherwise, the
+     * measurement of the removal could miss the change.
      */
     private double change(int number, BlockingQueue<Integer> removed) throws InterruptedException {
         boolean isRemoval = number % 2 == 0 || number < ABSENT_INSTANCES;

@@ -70,7 +70,11 @@ class EntrypointTest {
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(mode));
     }
 
-    /** Enables the entry point's permission management, or skips the test if it is not root. */
+    /**
+     * Skips the test unless it runs as root and other users can read the temporary directory.
+     * Otherwise, enables the entry point's permission management, which changes file owners and
+     * drops root privileges.
+     */
     private void requireRoot() throws IOException {
         assumeTrue("root".equals(System.getProperty("user.name")), "only root can switch users");
         setMode(directory, "rwxr-xr-x");

@@ -27,9 +27,9 @@ public final class CheckScheduler {
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The smallest upper bound for the random delay (jitter) before a check's first run. The bound
-     * grows by {@link #JITTER_PER_CHECK} for each check that is waiting for its first run, but is
-     * never less than this value.
+     * The minimum length of the window in which a check's first run is scheduled at random
+     * (jitter). The window is {@link #JITTER_PER_CHECK} times the number of checks that are waiting
+     * for their first run, but at least this long.
      */
     private static final Duration MIN_JITTER = Duration.ofMillis(100);
 

@@ -272,7 +272,8 @@ final class Http2Connection implements AutoCloseable {
             try {
                 socket.getOutputStream().write(ack.toByteArray());
             } catch (IOException e) {
-                // The server may have responded and closed already. If not, the next read fails.
+                // Ignore the write error, because the server may have sent its response and closed
+                // the connection. If the response is incomplete, a later read fails.
             }
         }
         return frame;

@@ -44,8 +44,8 @@ record HttpCheck(
         all.put("User-Agent", List.of("Consul Health Check"));
         all.put("Accept", List.of("text/plain, text/*, */*"));
         all.putAll(header);
-        // The client controls these headers, because each connection carries one request and the
-        // body length is known.
+        // Ignore configured values for these headers. HttpCheckClient always closes the connection
+        // after one request, and sets the body length itself.
         all.remove("Connection");
         all.remove("Content-Length");
         all.remove("Transfer-Encoding");

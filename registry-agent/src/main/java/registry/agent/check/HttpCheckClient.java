@@ -214,8 +214,8 @@ public record HttpCheckClient(
                     output.write(buffer, n);
                 }
             } catch (IOException e) {
-                // Ignore errors while reading the body, because only the status determines the
-                // result. For example, an endless body ends in a timeout.
+                // Ignore errors while reading the body, such as a timeout on a slow stream,
+                // because only the status determines the result.
             }
         }
         return new Response(code, response.status(), response.header("Location"), output.text());

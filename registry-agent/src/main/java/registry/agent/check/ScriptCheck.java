@@ -16,8 +16,9 @@ import registry.common.os.HostEnvironment;
 
 /**
  * A check that runs a local command. Exit status 0 is passing, 1 is a warning, and anything else is
- * critical. The output is the end of the command's stdout and stderr. The command runs in a new
- * session, so that it can be killed together with its child processes if it times out.
+ * critical. The output is the end of the command's stdout and stderr. If {@code setsid} is
+ * available, the command runs in a new session, so that its whole process group can be killed on a
+ * timeout.
  */
 public record ScriptCheck() implements Check {
     private static final Logger log = LoggerFactory.getLogger(ScriptCheck.class);
@@ -135,7 +136,10 @@ public record ScriptCheck() implements Check {
                 : "Captured " + maxBytes + " of " + output.total() + " bytes\n...\n" + text;
     }
 
-    /** Kills the process, its process group, and all of its descendants. */
+    /**
+     * Kills the process and all of its descendants. Also kills its process group if {@code setsid}
+     * is available.
+     */
     private static void killGroup(Process process) {
         List<ProcessHandle> descendants = process.descendants().toList();
         if (HAS_SETSID) {

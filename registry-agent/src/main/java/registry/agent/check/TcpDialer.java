@@ -68,9 +68,9 @@ final class TcpDialer {
     private TcpDialer() {}
 
     /**
-     * Runs a check with connections to link-local and cloud metadata addresses blocked, including
-     * those reached through a host name or a redirect. This prevents server-side request forgery
-     * (SSRF).
+     * Runs a check in restricted mode, which prevents server-side request forgery (SSRF). In this
+     * mode, the check cannot connect to link-local or cloud metadata addresses, even through a host
+     * name or a redirect.
      */
     static CheckResult runRestricted(Check check, Check.Context context)
             throws InterruptedException {
@@ -152,9 +152,11 @@ final class TcpDialer {
     }
 
     /**
-     * Throws if the check is restricted and all addresses of the host are blocked. Used before
-     * connecting through a proxy. A name that cannot be resolved locally is allowed, because the
-     * proxy resolves it.
+     * Verifies that the check may reach a host through a proxy. A name that cannot be resolved
+     * locally is allowed, because the proxy resolves it.
+     *
+     * @throws IOException if the check runs in {@code runRestricted} and all addresses of the host
+     *     are blocked
      */
     static void checkAllowed(String host, Duration timeout)
             throws IOException, InterruptedException {

@@ -30,7 +30,10 @@ record AddressTemplate(String key, HostDefaults host) {
     private static final Pattern WORD =
             Pattern.compile("\\s*(\"((?:[^\"\\\\]|\\\\.)*)\"|`([^`]*)`|(\\|)|([^\\s|\"`]+))");
 
-    /** The special-purpose networks of RFC 6890, which are not routed on the Internet. */
+    /**
+     * The special-purpose networks of RFC 6890. Templates treat addresses in these networks as
+     * private.
+     */
     private static final List<IpNetwork> RFC_6890 =
             networks(
                     "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24"

@@ -94,9 +94,8 @@ public final class DefinitionValidator {
     }
 
     /**
-     * Validates a check. Its type must match its interval and TTL, its name and ID must not be too
-     * long, and its ID must not be reserved. The output size, the failure thresholds and the
-     * type-specific fields are also validated.
+     * Validates the rules that service checks and standalone checks share. For example, a check
+     * must have the interval or TTL that its type requires, and must not use a reserved ID.
      */
     private static Optional<String> validateCheck(CheckDefinition check) {
         boolean probed =

@@ -10,7 +10,7 @@ import registry.common.os.PrivateFiles;
 
 /**
  * The agent's data directory. This is normally the configured {@code data_dir}. In {@code -dev}
- * mode it is a temporary directory that is deleted on close.
+ * mode without a {@code data_dir}, it is a temporary directory that is deleted on close.
  */
 public record DataDirResolver(Path path, boolean temporary) implements AutoCloseable {
     /**

@@ -104,8 +104,8 @@ final class DnsNames {
         }
 
         /**
-         * Returns whether a hex-encoded address is of the same IP family as this name and starts
-         * with this name's digits.
+         * Returns whether this name matches an address, which is given in hexadecimal. An
+         * incomplete name matches every address of its IP family that starts with {@code digits}.
          */
         boolean covers(String address) {
             return address.length() == length && address.startsWith(digits);

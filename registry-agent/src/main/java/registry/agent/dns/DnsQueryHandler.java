@@ -231,7 +231,8 @@ final class DnsQueryHandler {
 
     /**
      * Resolves a target's host name from the catalog or through the recursors. Returns an empty
-     * list if the target is an IP address or cannot be resolved.
+     * list if the target is an IP address or cannot be resolved. Also returns an empty list for a
+     * CNAME query, or if the CNAME chain has reached its length limit.
      */
     private List<Record> resolveHost(RecordTarget target, AuthoritativeAnswers.Lookup lookup) {
         Name host = target.host();

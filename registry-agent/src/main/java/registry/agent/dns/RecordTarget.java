@@ -22,7 +22,9 @@ import org.xbill.DNS.Type;
  * @param other an additional address of the other IP family, or null
  * @param host the host name, or null if the target is an IP address
  */
-@SuppressWarnings("ArrayRecordComponent") // Instances are never compared.
+@SuppressWarnings(
+        "ArrayRecordComponent") // Array components are safe here, because equals() is never called
+                                // on this record.
 record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Name host) {
     private static final int IPV4_BYTES = 4;
     private static final int MAX_TXT_STRING_BYTES = 255;
@@ -78,7 +80,10 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
                 : new AAAARecord(name, DClass.IN, ttl, ip);
     }
 
-    /** Encodes node metadata as TXT records in the {@code key=value} format of RFC 1464. */
+    /**
+     * Encodes node metadata as TXT records in the {@code key=value} format of RFC 1464. If a key
+     * starts with {@code rfc1035-}, the record contains only the value.
+     */
     static List<Record> txtRecords(Name name, long ttl, @Nullable SortedMap<String, String> meta) {
         if (meta == null) {
             return List.of();

@@ -25,9 +25,10 @@ final class Displacements {
     static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
 
     /**
-     * The largest lag of a member's clock behind this node's clock that is allowed for. A member
-     * rejects incarnations that are too far ahead of its own clock, and it cannot refute a record
-     * that it rejects. Records are therefore validated against a clock that lags by this amount.
+     * How far another member's clock is assumed to be behind this node's clock, at most. A member
+     * discards a record whose incarnation is too far ahead of its own clock, so it could not refute
+     * that record. {@code hold} therefore accepts a record only if a member with such a slow clock
+     * would accept it too.
      */
     private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
 
@@ -41,9 +42,11 @@ final class Displacements {
     }
 
     /**
-     * Holds a record back to give the live member {@code holder} time to refute it. Returns false
-     * and drops the record if another record is already held for that member, or if the member
-     * might reject the record and so be unable to refute it.
+     * Holds a record back, so that the live member {@code holder} has time to refute it.
+     *
+     * @return false if the record was dropped instead. This happens if another record is already
+     *     held for that member. It also happens if the record's incarnation is so high that the
+     *     member might discard the record without refuting it.
      */
     boolean hold(MemberRecord update, MemberRecord holder) {
         if (!update.isWellFormed(node.clock.wall() - MAX_CLOCK_SKEW_MILLIS)) {

@@ -48,8 +48,8 @@ class Dissemination {
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The minimum interval between two full-table responses, per member in the table. The interval
-     * grows with the size of the cluster.
+     * The rate limit for sending the full table during table comparisons. The minimum interval
+     * between two such responses is this value times the number of members in the table.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 

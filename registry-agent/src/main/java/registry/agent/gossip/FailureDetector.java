@@ -87,9 +87,9 @@ class FailureDetector {
     private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * How long a neighbor with overdue heartbeats must keep responding to pings before the missing
-     * heartbeats are reported. After a pause or a partition, a ping response can arrive just before
-     * the next heartbeat. The delay avoids a false report in that case.
+     * The delay before missing heartbeats are reported. It starts when a neighbor first responds to
+     * a ping while its heartbeats are overdue. The delay avoids a false report after a pause or a
+     * partition, when a ping response can arrive just before the next heartbeat.
      */
     private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
@@ -159,9 +159,9 @@ class FailureDetector {
     }
 
     /**
-     * Starts probing a process that another member has reported as failed. If this node has never
-     * heard from the process, a shorter timeout applies, because the reporter has already waited
-     * for the full failure timeout.
+     * Starts probing a process that another member has reported as failed. A shorter timeout
+     * applies if this node has never received a message from the process. The shorter timeout is
+     * sufficient because the reporting member has already waited for the full failure timeout.
      *
      * @return true if the process is a new suspect
      */

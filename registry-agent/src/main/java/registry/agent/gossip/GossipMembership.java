@@ -350,9 +350,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Saves the current members. Also marks a provisional keyring (one that has not yet been used
-     * in a successful join) as confirmed, because those members have accepted this node's key.
-     * Blocks on disk I/O.
+     * Saves the addresses of the current members and confirms the keyring. A keyring is provisional
+     * until this node has joined other members, which proves that they accept its key. Blocks on
+     * disk I/O.
      */
     private void persistJoin() {
         seeds.write();

@@ -71,7 +71,8 @@ record GossipMessage(
     /**
      * One step in the comparison of two member tables. The initiator sends its digest (hop 0). If
      * the digests differ, the receiver responds with its full table (hop 1). The initiator then
-     * sends the records that the receiver lacks (hop 2).
+     * sends the records that the receiver lacks (hop 2). The receiver skips hop 1 if its own table
+     * is still changing or if its responses are rate-limited.
      *
      * @param hop the number of the step, from 0 to 2
      * @param digest the digest of the sender's table
@@ -95,7 +96,10 @@ record GossipMessage(
         return new GossipMessage(self, upMillis, List.of(), true, null, null, null, null, null);
     }
 
-    /** Returns a copy of this message with the given originator and no envelope. */
+    /**
+     * Returns a copy of this message with {@code self} and {@code upMillis} set to the given
+     * values. The copy has no envelope, so it is not addressed to particular nodes.
+     */
     GossipMessage withOriginator(MemberRecord originator, long originatorUpMillis) {
         return new GossipMessage(
                 originator,

@@ -71,7 +71,9 @@ final class GossipTcp extends TCP {
         setPortRange(0);
         setExternalAddr(config.advertiseAddress());
         setBundlerType("no-bundler"); // Sending never blocks.
-        setMessageProcessingPolicy("direct"); // Received messages are only decoded and queued.
+        setMessageProcessingPolicy(
+                "direct"); // Handle messages on the reader thread, because handling only decodes
+                           // and queues them.
         logDetails(false);
         setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
         setBufferedInputStreamSize(0); // The sockets buffer their input.

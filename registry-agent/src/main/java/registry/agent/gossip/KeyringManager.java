@@ -52,7 +52,9 @@ final class KeyringManager implements AutoCloseable {
     }
 
     /**
-     * Runs an operation on all members and waits up to 10 seconds for their responses.
+     * Runs an operation on all members and waits up to 10 seconds for their responses. If gossip
+     * encryption is not enforced, no request is sent and the report contains an error for every
+     * member.
      *
      * @param key the Base64-encoded key; empty for {@code LIST}
      * @param others the names of the members that are expected to respond, excluding this node

@@ -20,11 +20,12 @@ class LocalClock {
     }
 
     /**
-     * Advances the clock.
+     * Advances the clock at the start of a protocol step. If the step is more than 20 ms late, the
+     * delay counts as a stall and the clock advances only to {@code due}.
      *
      * @param time the current monotonic time
-     * @param due the time on this clock at which the next step was due
-     * @return the duration of the stall, or 0 if the step is on time
+     * @param due the time on this clock for which the step was scheduled
+     * @return the duration of the stall in milliseconds, or 0 if there was none
      */
     long advance(long time, long due) {
         long delayMillis = time - stalledMillis - due;

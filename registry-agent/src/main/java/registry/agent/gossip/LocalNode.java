@@ -115,9 +115,10 @@ final class LocalNode {
     }
 
     /**
-     * Prepares to refute a received record that has this node's process ID, name or node ID. If
-     * this node did not write the received record, and that record could take precedence, raises
-     * the local incarnation above the received one. Does nothing while this node is leaving.
+     * Prepares to refute a received record that has this node's process ID, name or node ID. The
+     * received record may be forged or belong to another process. If such a record could supersede
+     * the local record, this method raises the local incarnation above the received one. Does
+     * nothing while this node is leaving.
      *
      * @return whether this node must announce a new version of its record
      */

@@ -53,9 +53,10 @@ record MemberRecord(
     private static final int MAX_PORT = 65_535;
 
     /**
-     * The maximum distance by which an incarnation may be ahead of the local clock. The limit
-     * advances with the clock, so a member can always refute a forged record with a higher
-     * incarnation. The margin of about a thousand years exceeds any clock error.
+     * How far an incarnation, read as a time in milliseconds, may be ahead of the local clock. A
+     * record with a higher incarnation is rejected. Because this limit advances with the clock, a
+     * member can always choose an incarnation that is higher than a forged one. The margin of about
+     * a thousand years exceeds any clock error.
      */
     static final long INCARNATION_MARGIN_MILLIS = Duration.ofDays(365_000).toMillis();
 

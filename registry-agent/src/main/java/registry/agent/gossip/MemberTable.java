@@ -135,9 +135,10 @@ final class MemberTable {
     }
 
     /**
-     * Evicts departed members until a record fits, and returns whether it fits. Live members are
-     * never evicted. If the new record is itself of a departed member, only members that precede it
-     * in the eviction order are evicted. This rule makes all tables converge.
+     * Evicts departed members until {@code update} fits in the table, and returns whether it fits.
+     * Live members are never evicted. If {@code update} describes a departed member, it can
+     * displace only the members that come before it in {@code EVICTION_ORDER}. Full tables on
+     * different nodes therefore end up with the same members.
      */
     @GuardedBy("this")
     private boolean makeRoom(MemberRecord update, int bytes) {
@@ -155,10 +156,13 @@ final class MemberTable {
     }
 
     /**
-     * Returns the live member that a record would replace or redefine, if any. A member's regular
-     * updates and its restart at the same address do not count.
+     * Returns the live member that {@code update} would displace, if any. A record displaces a
+     * member if it uses that member's name or node ID but differs in its process ID or in another
+     * field that never changes. A restart of the same node at the same address does not count, and
+     * neither does a record with a lower incarnation.
      */
-    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
+    @SuppressWarnings(
+            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
     synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
         return Stream.of(key(update.name()), keys.get(update.id()))
                 .filter(Objects::nonNull)

@@ -28,8 +28,8 @@ public interface Membership extends MembershipView, AutoCloseable {
     void leave();
 
     /**
-     * Marks a failed member as left. With {@code prune}, also removes it from the member list. Has
-     * no effect on a member that is alive.
+     * Marks a failed or leaving member as left. With {@code prune}, also removes it from the member
+     * list. Has no effect on a member that is alive.
      *
      * @throws registry.api.ApiException with the message {@code agent: No node found with name 'x'}
      *     if the member is unknown

@@ -101,7 +101,7 @@ class MembershipProtocol {
     /** Whether this node has started and no server has acknowledged its record yet. */
     private boolean awaitsServerAck;
 
-    /** Whether the member table has changed in this step. */
+    /** Whether the member table has changed during the current call of {@code step}. */
     private boolean changed;
 
     /** The number of live members, including this node. */
@@ -260,10 +260,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Contacts the next seed, skipping addresses at which a live member is known. If this node
-     * already knows other live members, it compares digests instead of requesting the full table.
-     * This protects an overloaded server: if all nodes consider it failed, it would otherwise have
-     * to send its table to each of them.
+     * Contacts the next seed, skipping addresses at which a live member is known. This node
+     * requests the seed's full table only if it knows no other live member. Otherwise it only
+     * compares digests. Without this rule, an overloaded server that all nodes consider failed
+     * would have to send its full table to each of them.
      */
     private void contactNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
@@ -408,8 +408,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles a sign of life from a process and clears any suspicion. If the member is marked as
-     * failed or left, sends it that record so that it can refute the record.
+     * Clears any suspicion of a process after a message from it has arrived. If the table lists the
+     * process as failed or left, sends it the stored record, so that the process can refute it.
      */
     private void onAlive(UUID process) {
         Suspicion cleared = suspicions.remove(process);
@@ -499,9 +499,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles the sender's own record. The record is not stored while the sender is still starting.
-     * It is also not stored if another live process has the same name or node ID, unless the sender
-     * is a restart of that process.
+     * Handles the record in which a message's sender describes itself. The record is not stored in
+     * two cases: the sender is still starting, or another live process has the sender's name or
+     * node ID. The second case does not apply if the sender is a restart of that process.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -510,11 +510,11 @@ class MembershipProtocol {
         }
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
-                // Another live process holds the sender's name or ID, so send that holder's record
-                // to the sender. A sender at a different address then contacts the holder
-                // directly. A message from the holder's own address was probably delayed and comes
-                // from a process that has exited. If that sender is in fact still running, it
-                // refutes the holder's record.
+                // Another live process, the holder, already has the sender's name or node ID. Send
+                // the holder's record to the sender. If their addresses differ, the sender then
+                // contacts the holder directly. If they share an address, the sender is probably
+                // an earlier process whose message was delayed. If that sender is still running
+                // after all, it refutes the holder's record.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -555,8 +555,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether a joining node may be sent the full table, and records that it was. This rate
-     * limit is needed because a node may repeat its request before the table arrives.
+     * Returns whether the full table may be sent to a joining node now. If so, records the time, so
+     * that the same node is not sent the table again for five seconds. The rate limit is needed
+     * because a node may repeat its request before the table arrives.
      */
     private boolean tryAcquireTableSend(UUID newcomer) {
         tableSentAt.values().removeIf(when -> clock.now() - when > TABLE_RESEND_INTERVAL_MILLIS);
@@ -582,9 +583,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Marks the member of a process as failed, or as left if it had announced that it was leaving.
+     * Marks the member with the given process ID as failed. If the member had announced that it was
+     * leaving, marks it as left instead.
      *
-     * @param isRefused whether the host is known to be up, so that only the process has exited
+     * @param isRefused whether the process is known to have exited while its host is still up
      */
     private void confirm(UUID process, boolean isRefused) {
         table.findByProcess(process)
@@ -724,9 +726,9 @@ class MembershipProtocol {
             if (update.replaces(earlier)) {
                 confirm(
                         earlier.process(),
-                        true); // The merge has already replaced the earlier process's record unless
-                // that process had a different
-                // name.
+                        true); // This call matters only if the earlier process had a different
+                               // name. Otherwise the merge has
+                // already overwritten its record.
             }
         }
     }

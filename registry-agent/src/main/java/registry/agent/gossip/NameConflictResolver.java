@@ -20,8 +20,8 @@ final class NameConflictResolver {
     private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The time without a new report or claim after which a conflict is considered over. While a
-     * conflict lasts, a new report or claim arrives about every 500 ms.
+     * How long a conflict stays active after the last report or claim (see the class comment for
+     * both terms). During a conflict, a new report or claim arrives about every 500 ms.
      */
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
@@ -49,7 +49,10 @@ final class NameConflictResolver {
     @GuardedBy("this")
     private boolean accepted;
 
-    /** A series of reports or claims that are at most {@link #QUIET_PERIOD_MILLIS} apart. */
+    /**
+     * The start time and the latest time of an ongoing series of conflict reports or claims. A gap
+     * of more than {@link #QUIET_PERIOD_MILLIS} starts a new series.
+     */
     private static final class Dispute {
         static final long NEVER = Long.MIN_VALUE / 2;
 
@@ -78,8 +81,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records that this node currently has neighbors. Marks the node as accepted if it first had
-     * neighbors more than 10.5 seconds ago and no claim is active.
+     * Records that this node currently has neighbors. Also marks this node as accepted by the
+     * cluster if no claim is active and more than 10.5 seconds have passed since {@code
+     * metOthersAt}. A name conflict does not stop an accepted node.
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {
@@ -137,8 +141,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Returns whether startup may continue. Startup waits for as long as claims keep arriving. It
-     * also waits while reports keep arriving, but for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
+     * Returns whether startup may continue. Startup waits for as long as an older process keeps
+     * claiming this node's name or ID. It also waits while other members report such a conflict,
+     * but for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
      *
      * @param expectsOthers whether other members may exist. If true, startup waits up to one second
      *     for their records.

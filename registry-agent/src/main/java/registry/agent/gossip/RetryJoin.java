@@ -113,8 +113,9 @@ final class RetryJoin {
     }
 
     /**
-     * Returns whether any seed could be another node. This node's IP addresses do not count. Host
-     * names always count, because they may resolve to more addresses later.
+     * Returns whether any remembered member or join address could refer to another node. A join
+     * address that is this node's own IP address and port is ignored. A host name always counts,
+     * because it may resolve to more addresses later.
      */
     boolean hasOthers() {
         return !remembered.isEmpty() || !names().stream().allMatch(this::isLocalAddress);

@@ -22,8 +22,8 @@ import registry.rpc.ApiResponse;
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
     /**
-     * How long an excess connection stays open, so that the client can send a request and receive
-     * the 429 response.
+     * The idle timeout of an excess connection. It gives the client time to send a request and
+     * receive the 429 response.
      */
     private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 

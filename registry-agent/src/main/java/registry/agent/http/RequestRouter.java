@@ -208,8 +208,9 @@ final class RequestRouter {
     }
 
     /**
-     * Returns an error if the request specifies a non-default namespace, a non-default partition or
-     * a peer cluster, and otherwise null.
+     * Returns an error if the request specifies a non-default partition, a peer cluster or a
+     * sameness group, and otherwise null. If {@code namespaced} is true, a non-default namespace is
+     * an error as well.
      */
     private static @Nullable String tenancyError(ApiRequest request, boolean namespaced) {
         QueryString query = request.query();

@@ -28,7 +28,10 @@ final class ResponseWriter {
 
     private final Gzip gzip = new Gzip();
 
-    /** The headers of every response, as in Consul 1.9.8. */
+    /**
+     * The headers that are added to every API response, as in Consul 1.9.8. Error responses from
+     * Jetty's error handler do not have them.
+     */
     private final HttpFields commonHeaders;
 
     ResponseWriter(AgentConfig config) {
@@ -79,7 +82,7 @@ final class ResponseWriter {
         return Content.Sink.asOutputStream(response);
     }
 
-    /** Adds the headers that every response has. */
+    /** Adds the headers that all API responses share. */
     void addCommonHeaders(Response response) {
         response.getHeaders().add(commonHeaders);
     }

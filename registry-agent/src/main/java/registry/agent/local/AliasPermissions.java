@@ -6,8 +6,8 @@ import registry.rpc.acl.Permission;
 public interface AliasPermissions {
     /**
      * Returns whether a token has a permission. Does not block. If the token has not been resolved
-     * yet, returns false and runs {@code onResolved} on another thread when the resolution
-     * completes.
+     * yet, returns false and resolves it in the background. {@code onResolved} then runs on another
+     * thread if the resolution succeeds.
      */
     boolean allows(String secret, Permission permission, Runnable onResolved);
 }

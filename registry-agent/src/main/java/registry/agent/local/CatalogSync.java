@@ -116,7 +116,10 @@ final class CatalogSync implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("anti-entropy").unstarted(this::loop);
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
-    /** The per-group locks, held while a group is pushed. */
+    /**
+     * The locks that serialize the pushes of each group (a service with its checks, or the
+     * node-level checks).
+     */
     private final StripedLocks pushLocks = new StripedLocks();
 
     /**
@@ -166,7 +169,11 @@ final class CatalogSync implements AutoCloseable {
         thread.start();
     }
 
-    /** Schedules a partial sync of a group. Does not block. */
+    /**
+     * Schedules a push of one group's local changes to the catalog. Does not block.
+     *
+     * @param group the lowercase service ID, or {@code LocalTables.NODE} for the node-level checks
+     */
     synchronized void scheduleSync(String group) {
         changed.add(group);
         notifyAll();

@@ -39,7 +39,7 @@ final class CriticalServiceReaper {
 
     /**
      * Deregisters services that have been critical for longer than {@code
-     * deregister_critical_service_after}.
+     * deregister_critical_service_after}. A value below one minute is treated as one minute.
      */
     private void reap() {
         for (LocalCheck check : localTables.allChecks()) {

@@ -85,7 +85,11 @@ final class LocalCheck {
         return !removed;
     }
 
-    /** Cancels the deferred output sync and returns the job that the caller must stop, or null. */
+    /**
+     * Cancels the deferred sync of the check's output.
+     *
+     * @return the running job, which the caller must stop, or null if there is none
+     */
     CheckScheduler.@Nullable Job stop() {
         if (deferredSync != null) {
             deferredSync.cancel();

@@ -355,8 +355,8 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Truncates text to {@code maxBytes} of UTF-8 and appends the original size, in the format of
-     * Consul 1.9.8.
+     * Truncates text to {@code maxBytes} of UTF-8. If the text was truncated, appends its original
+     * size in the format of Consul 1.9.8.
      */
     private static String truncate(String text, int maxBytes) {
         if (text.length() * 3L <= maxBytes) {

@@ -322,7 +322,11 @@ public final class LocalState implements AutoCloseable {
         return job != null && job.runNow();
     }
 
-    /** Removes a check. Returns false if the check does not exist. */
+    /**
+     * Removes a check. If several services use the ID, removes only one of their checks, preferring
+     * the one that was not renamed to {@code ID@SERVICE}. Returns false if the check does not
+     * exist.
+     */
     public boolean removeCheck(String checkId) {
         awaitLoaded();
         List<LocalCheck> found = localTables.checksDefinedAs(checkId);

@@ -159,7 +159,8 @@ final class LocalTables {
         return all;
     }
 
-    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
+    @SuppressWarnings(
+            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
     synchronized List<HealthCheck> checksOf(String serviceId) {
         List<HealthCheck> found = new ArrayList<>();
         nodeChecks.stream().sorted().forEach(id -> found.add(entry(id).view));
@@ -205,9 +206,10 @@ final class LocalTables {
     }
 
     /**
-     * Returns the ACL token that an alias check uses to read its target. An empty string selects
-     * the agent's token. Only a check from a configuration file can fall back to that token; an API
-     * registration falls back to the default or anonymous token.
+     * Returns the ACL token that an alias check uses to read its target. This is the check's own
+     * token if it has one. Otherwise, a check from a configuration file gets an empty string, which
+     * selects the agent's token. A check that was registered through the API must not use the
+     * agent's token, so it gets the default token or, if none is set, the anonymous token.
      */
     String aliasToken(LocalCheck alias) {
         String checkToken = alias.definition.token();
@@ -257,7 +259,8 @@ final class LocalTables {
      * @param isReload whether this is a configuration reload. A reload does not rerun unchanged
      *     checks, and it removes embedded checks that are no longer in the definition.
      */
-    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
+    @SuppressWarnings(
+            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
     synchronized ChangeSet putService(
             ServiceDefinition definition,
             List<CheckDefinition> definitions,
@@ -390,7 +393,10 @@ final class LocalTables {
 
     // Check state and anti-entropy
 
-    /** Runs {@code access} under the lock to read or modify a check. It must not perform I/O. */
+    /**
+     * Runs {@code access} while holding this object's lock, so that it can read or modify the state
+     * of a check. {@code access} must not perform I/O.
+     */
     synchronized <T extends @Nullable Object> T withLock(Supplier<T> access) {
         return access.get();
     }
@@ -417,7 +423,8 @@ final class LocalTables {
     }
 
     /** Returns the state that the catalog should have for a group. */
-    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
+    @SuppressWarnings(
+            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
     synchronized SyncEntry desiredState(String group) {
         LocalService service = services.get(group);
         Set<String> ids =

@@ -2,7 +2,10 @@ package registry.agent.local;
 
 import java.util.stream.Stream;
 
-/** A fixed pool of locks for the groups of {@link LocalTables}. Several groups may share a lock. */
+/**
+ * A fixed pool of locks, from which a lock is selected by the hash of a group name (lock striping).
+ * A group is a service with its checks, or the node-level checks. Several groups may share a lock.
+ */
 final class StripedLocks {
     private final Object[] locks = Stream.generate(Object::new).limit(1024).toArray();
 

@@ -41,6 +41,8 @@ final class WriteBehindBuffer {
     private @Nullable Batch next;
 
     /**
+     * Creates an empty buffer.
+     *
      * @param writer writes one batch and returns the database's sequence number after the write
      */
     WriteBehindBuffer(ToLongFunction<Map<String, byte @Nullable []>> writer) {
@@ -94,9 +96,10 @@ final class WriteBehindBuffer {
     }
 
     /**
-     * Blocks until all submitted rows are written or the newest batch is older than {@code maxAge}.
-     * While the disk hangs, new rows are added to that same batch. It is then already too old, so
-     * later calls return immediately.
+     * Blocks until all submitted rows are written, but gives up once the newest batch has existed
+     * for {@code maxAge}. While the disk hangs, all new rows go into the same pending batch. After
+     * that batch has reached {@code maxAge}, further calls return immediately until the disk
+     * recovers.
      */
     void flushUnlessStalled(Duration maxAge) {
         Batch batch = newest();
@@ -109,7 +112,8 @@ final class WriteBehindBuffer {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (TimeoutException | ExecutionException e) {
-            // A stalled batch is written when the disk recovers, and drain() logs a failed one.
+            // No action is needed. After a timeout, the batch is still written when the disk
+            // recovers. After a failure, drain() has already logged the error.
         }
     }
 }

@@ -13,10 +13,10 @@ public final class HeapTrimmer {
     private static final long MB = 1 << 20;
 
     /**
-     * The fixed part of the heap growth that is tolerated under load. The total allowance is this
-     * value plus half of the heap size after the last collection. The fixed part lets about the
-     * first 1,000 writes after startup finish without a collection. At that stage, a collection
-     * costs as much CPU as 30 writes.
+     * The minimum heap growth that is tolerated while the agent is busy. A collection runs once the
+     * growth exceeds this value plus half of the heap size after the last collection. This minimum
+     * lets roughly the first 1,000 writes after startup finish without a collection. During those
+     * writes, one collection would cost as much CPU time as 30 writes.
      */
     private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 

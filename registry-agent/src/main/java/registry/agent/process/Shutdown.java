@@ -7,8 +7,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * The coordinator of agent shutdown between the threads that request it and the thread that
- * performs it. This class is thread-safe.
+ * The shutdown state of the agent. Any thread can request a shutdown, and one thread waits for that
+ * request and performs the shutdown. This class is thread-safe.
  */
 public final class Shutdown {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(2);
@@ -42,7 +42,11 @@ public final class Shutdown {
         return isFirst;
     }
 
-    /** Requests a graceful shutdown and blocks until the agent has left the cluster. */
+    /**
+     * Requests a graceful shutdown and blocks until {@code completeLeaveRequests} is called. By
+     * then the agent has left the cluster, unless an earlier request asked for a shutdown without
+     * leaving.
+     */
     public void requestAndWait() {
         leaveRequests.add(Thread.currentThread());
         request(true);

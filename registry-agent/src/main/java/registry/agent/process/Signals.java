@@ -55,8 +55,8 @@ public final class Signals {
     }
 
     /**
-     * Provides the actions for SIGHUP and SIGUSR1 once the agent has started, which releases any
-     * deferred signals.
+     * Sets the actions for SIGHUP and SIGUSR1. Call this once the agent has started. Signals that
+     * arrived during startup are handled at that point.
      */
     public void started(Runnable reload, Runnable logMetrics) {
         started.complete(new Actions(reload, logMetrics));

@@ -74,14 +74,15 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     /**
      * A datacenter to query.
      *
-     * @param code the low bits of the indexes returned for this datacenter; 0 for the local one
+     * @param code the number that identifies this datacenter in the low six bits of the returned
+     *     index; 0 for the local datacenter
      */
     private record Target(ServerClient servers, int code) {}
 
     /**
-     * Returns the local datacenter, followed by the remote ones in order of round-trip time. Each
-     * datacenter's code derives from its position in alphabetical order, so it does not change when
-     * round-trip times do.
+     * Returns the local datacenter, followed by the remote ones in order of round-trip time. The
+     * {@code code} of a remote datacenter is based on the alphabetical order of the names. The
+     * codes therefore stay the same when round-trip times change.
      */
     private List<Target> targets() {
         List<String> names = serverClient.datacenters();

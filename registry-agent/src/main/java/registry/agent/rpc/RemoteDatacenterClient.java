@@ -44,8 +44,9 @@ final class RemoteDatacenterClient extends RpcClient {
     private volatile boolean responsive;
 
     /**
-     * The start of the unreachability timeout. It is updated by each check that finds a responsive
-     * server, and by the first check that finds none.
+     * The time from which the datacenter's downtime is measured. While a server is responsive, this
+     * is the time of the latest check. Otherwise it is the time when this client first found no
+     * responsive server.
      */
     private volatile long lastResponsiveNanos = System.nanoTime();
 

@@ -54,7 +54,10 @@ public class RpcClient extends RetryingServerClient {
     private static final Logger log = LoggerFactory.getLogger(RpcClient.class);
     static final long PROBE_INTERVAL_MILLIS = 500;
 
-    /** The target rate of idle probes, summed over all agents. */
+    /**
+     * The target number of probes per second from all idle agents together. Each agent derives its
+     * idle probe interval from this rate and the cluster size.
+     */
     private static final int IDLE_PROBES_PER_SECOND = 5;
 
     /** The upper limit for the idle probe interval in large clusters. */

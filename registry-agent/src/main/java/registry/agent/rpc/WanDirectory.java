@@ -198,8 +198,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     private void stopDiscovery(String address) {
-        // computeIfPresent() waits for a concurrent computeIfAbsent(), in case the handshake
-        // completes before the dialer is in the map.
+        // The handshake may complete while computeIfAbsent() is still adding the dialer to the
+        // map. computeIfPresent() waits for that call to finish, so the dialer is not missed.
         discoveryDialers.computeIfPresent(
                 address,
                 (key, dialer) -> {
@@ -212,8 +212,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = clients.get(datacenter);
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
-            // Throw a non-retriable error. The caller must look up the datacenter again, because a
-            // retry of this call would not see one that is discovered later.
+            // Throw an error that is not retried automatically. Such a retry would not repeat this
+            // lookup, so it could not find a datacenter that is discovered later.
             ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()

@@ -15,7 +15,10 @@ public enum AgentTokenType {
     AGENT_RECOVERY("recovery", "agent_master", "master", "acl_agent_master_token"),
     /** The token for ACL replication from the primary datacenter. */
     REPLICATION("acl_replication_token"),
-    /** The token for services and checks in configuration files that do not specify one. */
+    /**
+     * The token that registers a service from a configuration file, and its checks, if the service
+     * does not specify a token.
+     */
     CONFIG_FILE_SERVICE_REGISTRATION,
     DNS;
 

@@ -64,9 +64,9 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     /**
-     * Removes all facts whose keys start with the prefix, adds the first four of the given facts
-     * under that prefix, and publishes the result. The given keys and values are truncated to 200
-     * characters.
+     * Replaces all facts whose keys start with {@code prefix}, and publishes the result. Only the
+     * first four entries of {@code facts} are used. Their keys and values are truncated to 200
+     * characters, and the prefix is prepended to each key.
      */
     public synchronized void announce(String prefix, Map<String, String> facts) {
         agentFacts.keySet().removeIf(fact -> fact.startsWith(prefix));

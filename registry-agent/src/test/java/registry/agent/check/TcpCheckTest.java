@@ -130,7 +130,8 @@ class TcpCheckTest {
     @ParameterizedTest
     @CsvSource({"my_app, my_app", "name.test., name.test", "-odd.test, -odd.test"})
     void sendsNamesThatTheJdkRejectsAsSni(String name, String sent) throws Exception {
-        // A JDK server would reject these names, so read the ClientHello from a plain socket.
+        // A JDK TLS server would reject these server names. The test therefore reads the
+        // ClientHello message from a plain socket.
         try (var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             var hello =
                     new FutureTask<>(() -> {

@@ -22,7 +22,10 @@ class ForgedRecordsTest {
     private static final long FORGED_AT_MILLIS = 20_000;
     private static final long END_MILLIS = 50_000;
 
-    /** The simulated wall-clock time on the slowest clock when the forged record is sent. */
+    /**
+     * The wall-clock time at which the forged record is sent, on a host without a clock offset. The
+     * clocks of the simulated hosts are up to one second ahead of this value.
+     */
     private static final long WALL_MILLIS = 1_000_000 + FORGED_AT_MILLIS;
 
     private static final long HIGHEST_INCARNATION =

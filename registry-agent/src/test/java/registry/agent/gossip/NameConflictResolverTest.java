@@ -74,8 +74,9 @@ class NameConflictResolverTest {
     }
 
     /**
-     * A node starts alone if the other members respond too late. It must still be accepted once it
-     * has had neighbors for a while.
+     * If the other members respond too late, a node completes its startup alone. The node must
+     * still be accepted after it has had neighbors for longer than the conflict timeout and the
+     * quiet period together.
      */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {

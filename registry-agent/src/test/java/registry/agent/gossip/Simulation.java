@@ -40,7 +40,7 @@ final class Simulation {
     /** The number of member addresses that a node has in its configuration or its member file. */
     private static final int MAX_SEEDS = 10;
 
-    /** How long after a message from a node an observer must not mark the node as failed. */
+    /** The period after a message during which the receiver must not mark the sender as failed. */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
     /** The time that a refutation needs to reach all nodes, even with packet loss. */
@@ -98,7 +98,10 @@ final class Simulation {
         boolean refused;
         boolean starved;
 
-        /** The processes that knew this host's last process and could observe how it exited. */
+        /**
+         * The processes that were able to observe the last exit of this host's agent. Each of them
+         * had the agent in its member table and could reach it.
+         */
         List<Process> witnesses = List.of();
 
         boolean left;
@@ -259,7 +262,7 @@ final class Simulation {
         }
     }
 
-    // Time
+    // The following methods control the simulated time.
 
     long time() {
         return now - startTime;
@@ -481,8 +484,8 @@ final class Simulation {
     }
 
     /**
-     * Returns the reachable processes whose member table contains the given process. A process that
-     * has only just started may not have it in its table yet.
+     * Returns the processes that can reach the given process and have it in their member table. A
+     * process that has just started may not know all members yet.
      */
     private List<Process> witnesses(Process process) {
         return reachable(process).stream()

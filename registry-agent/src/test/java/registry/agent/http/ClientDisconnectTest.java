@@ -130,7 +130,8 @@ class ClientDisconnectTest {
                             + body;
             wire.send(requestText("GET", BLOCKING_QUERY + "7") + next.substring(0, 10));
             awaitBlockedQueries(1);
-            // Send one byte at a time, so that the disconnect watch performs many reads.
+            // Send one byte at a time, so that DisconnectWatch has to read from the socket many
+            // times.
             for (int at = 10; at < 60; at++) {
                 wire.send(next.substring(at, at + 1));
             }

@@ -80,7 +80,8 @@ class ImmediateRoutesTest {
 
     private static boolean isInMemory(Route route, ApiRequest request) throws Exception {
         try {
-            // Call the blocking handler first, so that the response is known to be small.
+            // Call the blocking handler first to cache the response. Some routes are served
+            // without blocking only if their last cached response was small.
             route.handler().handle(request);
             return route.handler().tryHandle(request) != null;
         } catch (ApiException e) {

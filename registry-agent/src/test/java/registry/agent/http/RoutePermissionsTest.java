@@ -635,7 +635,8 @@ class RoutePermissionsTest {
         servers.cut(false);
         // The token is resolved from scratch, because the default policy may have changed.
         await().until(() -> servers.resolutionCount.get() > before);
-        // A policy change proves that the blocking query has resumed.
+        // Change the token's policy. The agent sees this change only if its blocking query for the
+        // token has resumed.
         String policy = sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
         sendAsRoot("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
         await().untilAsserted(

@@ -15,8 +15,9 @@ import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.acl.ResolvedToken;
 
 /**
- * Tests that the token cache stays bounded. With the default policy {@code warn}, the servers
- * accept unknown secrets, so a client can fill the cache with arbitrary ones.
+ * Tests that the size of the token cache is bounded. When the default ACL policy is {@code warn},
+ * the servers accept unknown secrets. A client can then fill the cache by sending arbitrary
+ * secrets.
  */
 class TokenCacheTest {
     /** The secrets for which the agent holds a blocking query. */

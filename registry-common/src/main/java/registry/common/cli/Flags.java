@@ -259,7 +259,7 @@ public final class Flags {
         return arguments.isEmpty() ? "" : arguments.getFirst();
     }
 
-    /** Returns the names of all defined flags, without dashes. */
+    /** Returns the names of all defined flags, without the leading dash. */
     public Set<String> names() {
         return Collections.unmodifiableSet(known.keySet());
     }

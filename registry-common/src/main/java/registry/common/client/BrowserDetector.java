@@ -12,12 +12,17 @@ public final class BrowserDetector {
     private BrowserDetector() {}
 
     /**
-     * Returns whether the headers come from a browser.
+     * Returns whether the headers come from a browser. A request counts as a browser request in any
+     * of these cases:
      *
-     * <p>{@code User-Agent} alone is not reliable, because a web page can change it. Browsers
-     * always send {@code Accept-Language}, but so do some other clients, such as Node's {@code
-     * fetch}. Those clients are recognized by {@code Sec-Fetch-Mode}. Browsers omit that header for
-     * insecure origins, and a web page cannot set it.
+     * <ul>
+     *   <li>It has an {@code Origin} or {@code Sec-Fetch-Site} header.
+     *   <li>Its {@code User-Agent} starts with {@code Mozilla/} and is not that of PowerShell. This
+     *       test alone is not enough, because a web page can change the header.
+     *   <li>It has {@code Accept-Language} but no {@code Sec-Fetch-Mode}. Browsers always send
+     *       {@code Accept-Language}. They omit {@code Sec-Fetch-Mode} for insecure origins, and a
+     *       web page cannot add it. Node's {@code fetch} sends both headers, so it does not match.
+     * </ul>
      *
      * @param headers returns the value of a header, or null if the header is missing
      */

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes the request line and headers of an HTTP/1.1 request (RFC 9112). It rejects input that
- * could inject another header or request. The error messages match those of Go's HTTP client.
+ * could inject another header or request. The error messages are modeled on those of Go's HTTP
+ * client.
  */
 public final class Http1RequestEncoder {
     private static final Pattern TOKEN = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");

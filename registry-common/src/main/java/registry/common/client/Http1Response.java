@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * An HTTP/1.1 response (RFC 9112) that is read from a connection. The error messages match those of
- * Go's HTTP client.
+ * An HTTP/1.1 response (RFC 9112) that is read from a connection. The error messages for a
+ * malformed status line and for oversized headers follow those of Go's HTTP client.
  */
 public final class Http1Response {
     private static final int MAX_HEADER_BYTES = 64 << 10;
@@ -79,7 +79,8 @@ public final class Http1Response {
 
     /**
      * Returns the body. It ends after {@code Content-Length} bytes, after the last chunk, or else
-     * when the connection closes. Reading a truncated body throws an {@link IOException}.
+     * when the connection closes. If the body has a length or is chunked, reading it throws an
+     * {@link IOException} when the connection closes early.
      */
     public InputStream body() throws IOException {
         return new Body(isChunked(), length());

@@ -39,8 +39,9 @@ public final class RegistryClient implements AutoCloseable {
     private static final long IDLE_TIMEOUT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long a connection may be idle and still be reused for a write. The limit is short because
-     * the agent may close an idle connection, and a failed write is not retried.
+     * How long a connection may be idle and still be reused for a PUT request, a POST request or a
+     * request with a body. The limit is short because the agent may close an idle connection, and
+     * these requests are not retried.
      */
     private static final long WRITE_IDLE_TIMEOUT_NANOS = Duration.ofMillis(100).toNanos();
 
@@ -189,7 +190,8 @@ public final class RegistryClient implements AutoCloseable {
                     throw e;
                 } catch (IOException e) {
                     // The agent may have closed the idle connection, but it may also have applied
-                    // the request. Writes are therefore not retried.
+                    // the request. PUT requests, POST requests and requests with a body are
+                    // therefore not retried.
                     if (request.writes()) {
                         throw e;
                     }

@@ -22,7 +22,10 @@ public final class HclParser {
     /** The maximum nesting depth, which prevents a stack overflow. */
     private static final int MAX_DEPTH = 64;
 
-    /** The maximum length of a number. Conversion takes quadratic time. */
+    /**
+     * The maximum number of characters in a number. The limit is needed because the time to parse a
+     * number grows quadratically with its length.
+     */
     private static final int MAX_DIGITS = 400;
 
     private static final int END = -1;

@@ -64,9 +64,10 @@ public final class ClientQuota {
             new ClientQuota(EIGHTH_OF_HEAP / BLOCKING_QUERY_BYTES, 12_000);
 
     /**
-     * Limits the total size of large requests that the agent has forwarded and that await a
-     * server's response, in bytes. Without this limit, one HTTP client could use up its agent's
-     * share of {@link #RPC_REQUESTS} and block the agent's connection to the server.
+     * Limits the total size, in bytes, of the large requests that this agent is forwarding to
+     * servers. A server counts all requests from one agent against a single share of {@link
+     * #RPC_REQUESTS}. Without the limit on the agent, one HTTP client could use up that share and
+     * block the agent's connection to the server.
      */
     public static final ClientQuota FORWARDED_REQUESTS =
             quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);

@@ -126,7 +126,8 @@ public final class FairScheduler {
 
     private void runChecks() {
         while (true) {
-            // No clients: wait for the first one, and give its task a full interval to complete.
+            // Wait until there is a client. Then wait for a full interval before the check, so
+            // that the client's first task has time to complete.
             while (isIdle()) {
                 LockSupport.park();
             }

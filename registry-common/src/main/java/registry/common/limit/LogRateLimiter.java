@@ -7,7 +7,8 @@ import java.util.Map;
 
 /**
  * A rate limiter that allows each log message once per interval, so that a persistent failure does
- * not flood the log. This class is thread-safe.
+ * not flood the log. At most 1,000 different messages are allowed per interval. This class is
+ * thread-safe.
  */
 public final class LogRateLimiter {
     private static final int MAX_KEYS = 1_000;

@@ -107,7 +107,10 @@ public final class DurableFiles {
                 : reason(cause);
     }
 
-    /** Returns the reason for a failure, without the name of the file. */
+    /**
+     * Returns the reason for a failure. The file name of a {@code FileSystemException} is left out,
+     * unless that exception is wrapped in an {@code UncheckedIOException}.
+     */
     public static String reason(Exception cause) {
         return switch (cause) {
             case UncheckedIOException e -> explain(Objects.requireNonNull(e.getCause()));

@@ -89,9 +89,9 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Reports readiness on the first call. Later calls send a watchdog keep-alive if more than a
-     * third of the {@link #watchdog} timeout has passed since the last one. Call this method at
-     * least three times per watchdog timeout.
+     * Reports readiness on the first call, and again on each call until the report has been sent.
+     * Later calls send a watchdog keep-alive if more than a third of the {@link #watchdog} timeout
+     * has passed since the last one. Call this method at least three times per watchdog timeout.
      */
     public synchronized void alive() {
         long now = System.nanoTime();

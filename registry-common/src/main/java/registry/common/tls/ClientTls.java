@@ -43,7 +43,10 @@ public final class ClientTls {
 
     private final TlsFiles files;
 
-    /** The configured files, with the system's CAs if no CA is configured. */
+    /**
+     * The configured files. If verification is enabled and no CA is configured, the system's CAs
+     * are added.
+     */
     private final TlsFiles effectiveFiles;
 
     private final boolean verify;

@@ -89,8 +89,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         }
 
         /**
-         * Returns why the local certificate is invalid at the given time, or an empty result if it
-         * is valid.
+         * Returns an error message if the local certificate has expired or is not yet valid at the
+         * given time. The result is empty otherwise, and also if there is no local certificate.
          */
         public Optional<String> validityError(Instant now) {
             if (certificate == null) {
@@ -108,8 +108,10 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * Returns a copy that uses the system's CAs, unless a CA is already configured. The system's
-     * CAs are searched for in the same order as in Go.
+     * Returns a copy that uses the system's CA certificates. They are taken from the first readable
+     * path among {@code SSL_CERT_FILE}, {@code SSL_CERT_DIR} and {@code SYSTEM_CA_BUNDLES}. Go
+     * reads the same two environment variables. Returns this object if a CA is already configured
+     * or none of the paths is readable.
      */
     TlsFiles orSystemCas() {
         return ca != null

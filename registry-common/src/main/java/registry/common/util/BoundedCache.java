@@ -34,7 +34,8 @@ public final class BoundedCache<K, V> {
     }
 
     /**
-     * Adds or replaces an entry. An entry that is larger than the whole cache is not stored.
+     * Adds or replaces an entry. An entry that is larger than the whole cache is not stored, but
+     * the previous entry for its key is still removed.
      *
      * @param contentBytes the memory that the key and the value retain together
      */

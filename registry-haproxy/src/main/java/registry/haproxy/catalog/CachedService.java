@@ -50,9 +50,10 @@ final class CachedService {
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * The index that is recorded when the registry has reverted to an older state without
-     * instances. It is the largest unsigned value, so later empty responses also count as data loss
-     * instead of deregistration.
+     * A marker for probable data loss. It is stored as the index when a response has a lower index
+     * than the previous one and no healthy or draining instance. As an unsigned number, the marker
+     * is higher than any real index. The index of each later empty response therefore also appears
+     * to go backward, and that response is not mistaken for a deregistration.
      */
     private static final long DATA_LOST_INDEX = -1;
 
@@ -147,8 +148,9 @@ final class CachedService {
     }
 
     /**
-     * If this service has no healthy instance, drops the addresses that now belong to {@code
-     * other}. Returns whether any were dropped.
+     * Drops the last known addresses that now belong to {@code other}, and returns whether any were
+     * dropped. Does nothing unless this service has no healthy or draining instance, {@code other}
+     * has at least one, and the two have different service names.
      */
     boolean dropAddressesUsedBy(CachedService other) {
         return emptySince != null

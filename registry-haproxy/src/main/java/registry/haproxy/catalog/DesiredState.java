@@ -207,7 +207,8 @@ public final class DesiredState {
 
     /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */
     public void save() throws IOException {
-        // The lock is not held during the fsync, which would delay changes.
+        // Only toJson() holds the lock. Holding it during the fsync would delay updates from the
+        // registry.
         AtomicFile.write(file, Json.write(toJson()));
     }
 

@@ -26,12 +26,15 @@ import registry.haproxy.config.LogSanitizer;
  * others.
  *
  * @param instances the instances that are healthy or draining, sorted by name
- * @param failing the addresses of the unhealthy instances
+ * @param failing the addresses of the unhealthy instances. This set is empty for a {@code
+ *     single_writer} service.
  * @param critical the addresses of the instances that have a critical check other than a
- *     maintenance check
+ *     maintenance check. Addresses that are also in {@code instances} are omitted. This set is
+ *     empty for a {@code single_writer} service.
  * @param unselected the addresses of instances that are known to be registered but do not match the
  *     service's selectors
- * @param skipped the instances with an invalid or duplicate registration
+ * @param skipped the instances with an invalid or duplicate registration, or with an unresolved
+ *     host name
  */
 public record HealthResponse(
         List<DesiredServer> instances,

@@ -89,7 +89,10 @@ final class HostResolver implements AutoCloseable {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
+    @SuppressWarnings(
+            "GuardedBy") // The GuardedBy warning is a false positive. The lambda that reads the
+                         // guarded fields runs while
+    // this method holds the lock.
     private synchronized CountDownLatch startRefreshers(Set<String> names) {
         refreshers.forEach((name, refresher) -> {
             if (!names.contains(name)) {
@@ -116,7 +119,7 @@ final class HostResolver implements AutoCloseable {
                 resolved = update(name, resolved);
             }
         } catch (InterruptedException e) {
-            // The name is no longer tracked.
+            // The name is no longer tracked, or the resolver was closed.
         }
     }
 

@@ -115,7 +115,10 @@ final class ServerWeights {
         return shares;
     }
 
-    /** Returns the part of its subset's share that one instance receives. */
+    /**
+     * Returns the share of the traffic for one instance. The share of its subset is divided in
+     * proportion to the registered weights.
+     */
     private static double share(DesiredServer instance, double[] shares, double[] registered) {
         double subsetWeight =
                 Math.max(1, Math.max(registered[instance.subset()], instance.weight()));

@@ -219,7 +219,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     /**
      * Returns whether the ACL token can read the service and the nodes of its last known instances.
-     * If it cannot, an empty response does not mean that the instances are gone.
+     * If it cannot, an empty response does not mean that the instances are gone. At most {@code
+     * MAX_PERMISSION_CHECKS} permissions are checked. Returns true without a request if no
+     * instances are known.
      */
     private boolean canReadKnownInstances(RegistryClient client)
             throws IOException, InterruptedException {
@@ -280,7 +282,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         desired.applyResponse(service, health, responseIndex).forEach(onChange);
     }
 
-    /** Logs the instances that were not skipped in the previous response, up to a limit. */
+    /**
+     * Logs up to {@code MAX_LOGGED_SKIPS} of the skipped instances. An instance is not logged again
+     * if the previous response skipped it for the same reason.
+     */
     private void logNewlySkipped(List<SkippedInstance> current) {
         Set<SkippedInstance> added = new LinkedHashSet<>(current);
         skipped.forEach(added::remove);

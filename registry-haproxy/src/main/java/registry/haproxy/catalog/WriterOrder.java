@@ -27,8 +27,8 @@ final class WriterOrder {
         // Consul does not report PassingIndex, so fall back to the index at which the instance was
         // registered.
         long index = entry.path("PassingIndex").asLong(instance.path("CreateIndex").asLong());
-        // The instance may have started to match the selectors only with its most recent
-        // modification, so count it as eligible from that index.
+        // The response does not show when the instance began to match the selectors. Assume that
+        // it began with the last modification of the service or node that the selectors examine.
         boolean hasFilter = service.filter() != null;
         if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
             index = Math.max(index, instance.path("ModifyIndex").asLong());

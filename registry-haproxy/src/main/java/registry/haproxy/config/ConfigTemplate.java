@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A user-written {@code haproxy.cfg} into which the controller inserts generated lines. A line that
  * contains only {@code @global}, {@code @defaults}, {@code @frontends}, {@code @backend KEY} or
- * {@code @servers KEY} is a directive and is replaced by those lines. If there is no
- * {@code @global} directive, one is added at the end of the last global section.
+ * {@code @servers KEY} is a directive and is replaced by generated lines. If there is no
+ * {@code @global} directive, one is added at the end of the last global section. If there is no
+ * global section either, one is added at the top.
  *
  * @param text the template, without unknown directives or control characters other than tabs and
  *     newlines
@@ -198,13 +199,16 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a copy of the template with a directive that marks where the controller's internal
-     * frontends are inserted. These frontends should not inherit the user's defaults.
+     * Returns a copy of the template with a directive that marks the position of the controller's
+     * internal frontends. These frontends should not inherit settings from the user's {@code
+     * defaults} sections.
      *
-     * <p>Normally, {@code @isolated} is inserted before the first {@code defaults} section. A
-     * generated {@code defaults} section in that position does not affect the user's sections. If
-     * the template has no {@code defaults} section, or the first one is inside a conditional block,
-     * {@code @internal} is appended instead.
+     * <p>Normally, the directive is {@code @isolated}, and it is inserted before the user's first
+     * {@code defaults} section. In that position, the internal frontends can have a {@code
+     * defaults} section of their own. The user's section follows and supersedes it.
+     *
+     * <p>In two cases, the directive {@code @internal} is appended to the template instead: if the
+     * template has no {@code defaults} section, or if the first one is inside a conditional block.
      */
     public ConfigTemplate withInternalSections() {
         Matcher header = DEFAULTS_HEADER.matcher(text);

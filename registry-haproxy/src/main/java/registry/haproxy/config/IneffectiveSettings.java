@@ -30,7 +30,11 @@ final class IneffectiveSettings {
     /** The directive, {@code backend} or {@code servers}, of each service in the template. */
     private final Map<String, String> serviceDirectives;
 
-    /** The lines of each backend of the template, preceded by those of its defaults. */
+    /**
+     * The text of each {@code backend} and {@code listen} section in the template, by section name.
+     * Each value starts with the text of the {@code defaults} section that the section inherits
+     * from.
+     */
     private final Map<String, String> templateSections;
 
     /** A mapping in the configuration file, with its key path for error messages. */

@@ -37,8 +37,9 @@ record CheckPolicy(
     private static final int FALL = 5;
 
     /**
-     * The default {@code rise}. With a value of 1, HAProxy would end a server's slow start when it
-     * loads the state file.
+     * The default {@code rise}, which is the number of successful checks after which a server is
+     * marked as up. It is also the minimum for servers that use {@code slowstart}. With {@code rise
+     * 1}, HAProxy would end a server's slow start early when it loads the server state file.
      */
     private static final int RISE = 2;
 
@@ -129,10 +130,14 @@ record CheckPolicy(
     }
 
     /**
-     * Formats one server option, using {@code defaultValue} if {@code configured} is null. The
-     * default is not used if the user's server options set this option or {@code inter}. In that
-     * case the result is an empty string, so that the user's value or HAProxy's own default
-     * applies.
+     * Formats one server option. The value is chosen as follows:
+     *
+     * <ol>
+     *   <li>If {@code configured} is not null, it is used.
+     *   <li>If the user's server options contain this option or {@code inter}, an empty string is
+     *       returned. The user's value or HAProxy's own default then applies.
+     *   <li>Otherwise, {@code defaultValue} is used.
+     * </ol>
      */
     private static String option(
             String name, @Nullable Object configured, Object defaultValue, String userOptions) {

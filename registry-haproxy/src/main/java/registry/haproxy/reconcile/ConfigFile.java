@@ -97,7 +97,8 @@ public final class ConfigFile {
     }
 
     /**
-     * Validates {@code text} with {@code haproxy -c}. Returns the error, or null if there is none.
+     * Validates {@code text} with {@code haproxy -c}. Returns the error, or null if the
+     * configuration is valid or HAProxy cannot be run.
      */
     @Nullable String validate(String text) throws IOException {
         return validate(text, withSuffix(".check"));
@@ -156,7 +157,8 @@ public final class ConfigFile {
                         e.getMessage());
                 return null;
             }
-            // Read on another thread, so that the timeout also applies while the output is open.
+            // Read the output on another thread. Reading it here would block until HAProxy exits,
+            // so the timeout would never apply.
             var reader = new FutureTask<>(check.getInputStream()::readAllBytes);
             Thread.ofVirtual().name("haproxy-check").start(reader);
             if (!check.waitFor(VALIDATION_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
@@ -247,8 +249,9 @@ public final class ConfigFile {
             String level, String output, Path candidate, List<String> text) {
         return output.lines()
                 .filter(line -> line.startsWith(level))
-                // The state file exists after the first reload, so warnings about it are
-                // irrelevant.
+                // Skip summary lines such as "Fatal errors found in configuration". Also skip
+                // messages about the server state file, because they do not describe a problem in
+                // the configuration.
                 .filter(line -> !line.matches(".*( found in configuration| server state file ).*"))
                 // Loading the saved state logs a message for each server that is not up.
                 .filter(line -> !line.matches(".* Server \\S+/\\S+ (is|remains|enters) .*"))
@@ -256,8 +259,8 @@ public final class ConfigFile {
     }
 
     /**
-     * Adds the environment variables of the running HAProxy. The configuration may use variables
-     * that are set only in HAProxy's systemd unit.
+     * Adds the environment variables of the running HAProxy, except those that start with {@code
+     * HAPROXY_}. The configuration may use variables that are set only in HAProxy's systemd unit.
      */
     private void addVariables(Map<String, String> environment) {
         try (var session = WorkerApi.of(haproxy.socket(), haproxy.masterSocket()).connect()) {

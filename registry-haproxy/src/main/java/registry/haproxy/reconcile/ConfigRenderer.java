@@ -118,8 +118,9 @@ public final class ConfigRenderer {
                         .toList();
         this.hasUserStateFile = isSet("server-state-file");
         this.forbidsWarnings = isSet("zero-warning");
-        // Health checks and request forwarding depend on the backend sections, so render once
-        // without them and parse the result.
+        // The directives for health checks and request forwarding depend on the contents of each
+        // backend section. To obtain those contents, render the configuration once without these
+        // directives and parse the result.
         String userText = text();
         this.settings = ConfigTemplate.settings(userText);
         services.forEach((key, service) -> {
@@ -482,7 +483,8 @@ public final class ConfigRenderer {
     /**
      * Writes the header of a frontend. If {@code key} is also the key of a service, the frontend is
      * named {@code key:in}, because HAProxy 3.3 rejects a frontend with the same name as a backend.
-     * That name is unique, because configured keys cannot contain a colon.
+     * That name cannot collide with a configured key, because configured keys cannot contain a
+     * colon.
      */
     private void frontend(StringBuilder out, String key, Mode mode) {
         String name = services.containsKey(key) ? key + ":in" : key;
@@ -531,7 +533,10 @@ public final class ConfigRenderer {
                 .orElse(String.valueOf(config.haproxy().socket().getParent()));
     }
 
-    /** Returns the server address and options for connecting to the socket of {@link #bind}. */
+    /**
+     * Returns the address and options that a {@code server} line needs to connect to the internal
+     * socket for {@code key}.
+     */
     private String internalAddress(String key) {
         String directory = global("chroot .*").isPresent() ? "" : socketDirectory();
         return "unix@" + internalSocket(directory, key) + " send-proxy-v2 no-ssl ";

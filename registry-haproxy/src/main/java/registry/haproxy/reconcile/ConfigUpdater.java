@@ -27,8 +27,11 @@ final class ConfigUpdater {
     private final BackgroundTask task = new BackgroundTask("config-updater", this::step);
 
     /**
-     * The arguments of {@link Reloader#step}, and the inputs from which {@code desired} was
-     * rendered.
+     * The configuration that the background task should write and load.
+     *
+     * @param inputs the inputs from which {@code desired} was rendered
+     * @param running the configuration to write while {@code desired} is rejected, or null; see
+     *     {@link Reloader#step}
      */
     private record Target(
             Inputs inputs, RenderedConfig desired, @Nullable RenderedConfig running) {}
@@ -40,7 +43,10 @@ final class ConfigUpdater {
 
     private volatile @Nullable Target target;
 
-    /** The target of the last step that completed. */
+    /**
+     * The target that was used by the last completed call of {@link Reloader#step}, or null before
+     * the first one.
+     */
     private volatile @Nullable Target written;
 
     /** The inputs of the last rendering, whose result is reused while they stay the same. */
@@ -157,7 +163,7 @@ final class ConfigUpdater {
         try {
             session = worker.connect();
         } catch (IOException e) {
-            return; // The reconciler reports that HAProxy is not running.
+            return; // HAProxy is not responding. The reconciler detects and reports this itself.
         }
         try (session) {
             reloader.step(

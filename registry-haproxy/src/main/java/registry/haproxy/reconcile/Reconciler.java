@@ -284,8 +284,9 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Returns whether the instances of all services are known or the wait for them has timed out.
-     * The wait is worthwhile because the first response determines the number of slots.
+     * Returns whether the instances of all services are known, or the wait for the registry has
+     * timed out. The reconciler waits for the registry because the first response for a service
+     * determines its number of slots.
      */
     private boolean isReady() {
         return isComplete() || schedule.hasWaitedForRegistry(false);
@@ -644,8 +645,8 @@ public final class Reconciler implements Runnable {
                                 + " instances";
                 problems.add(problem);
                 if (service.dynamic()) {
-                    // The backend may be full of servers that could not be deleted, which a reload
-                    // removes.
+                    // The backend may be full of old servers that could not be deleted at run
+                    // time. A reload removes them.
                     reloadIfPersistent(problem);
                 }
             }
@@ -675,7 +676,10 @@ public final class Reconciler implements Runnable {
         }
     }
 
-    /** Forces a reload by changing the version without changing the structure. */
+    /**
+     * Forces a reload even though the structure of the configuration is unchanged. It does so by
+     * changing the low byte of the desired version.
+     */
     private void forceReload(String reason) {
         LOG.info("scheduled HAProxy reload: reason=\"{}\"", reason);
         // Use a new version even if a reload is in progress, because that reload may already have

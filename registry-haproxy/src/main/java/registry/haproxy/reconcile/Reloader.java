@@ -142,7 +142,8 @@ public final class Reloader {
 
     /**
      * Writes the files for an HAProxy that is not running. If the instances of some services are
-     * still unknown, an existing file with the same version is kept.
+     * still unknown, an existing file with the same version is kept. The existing file is also kept
+     * if the new configuration is rejected, or if HAProxy may still be loading a pending reload.
      *
      * @param complete whether the instances of all services are known
      */
@@ -325,9 +326,10 @@ public final class Reloader {
     }
 
     /**
-     * Returns whether the reload failed. Normally the master's failure count increases. HAProxy 3.2
-     * does not increase it for consecutive failures, so the reload also counts as failed if the
-     * master lists no current worker.
+     * Returns whether the reload failed. Normally a failure increases the master's failure count,
+     * but HAProxy 3.2 does not increase it for consecutive failures. The reload therefore also
+     * counts as failed if the count is nonzero and the master still lists no current worker two
+     * seconds after the request.
      */
     private static boolean hasFailed(MasterCli.Processes processes, Pending reload, long now) {
         return processes.failed() > reload.failedBefore()
@@ -351,9 +353,9 @@ public final class Reloader {
     }
 
     /**
-     * Returns the retry delay after a failed load, which doubles each time. Retries are disruptive:
-     * while HAProxy tries for two seconds to bind a port that is in use, it accepts no connections
-     * on any other port.
+     * Returns the retry delay after a failed load. The delay doubles after each failure, up to one
+     * hour. Retries are disruptive: while HAProxy tries for two seconds to bind a port that is in
+     * use, it accepts no connections on any other port.
      */
     private Duration nextBackoffDelay() {
         Rejected last = rejected;

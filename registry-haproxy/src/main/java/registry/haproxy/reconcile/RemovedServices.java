@@ -188,8 +188,9 @@ public final class RemovedServices implements Runnable {
     }
 
     /**
-     * Returns a backend-only copy of a service. Rules are not copied from the section, because the
-     * old worker has already applied them.
+     * Returns a copy of a service that is marked as removed and has no frontend or routes. The copy
+     * omits the request rules of the backend section. Requests reach this backend only through an
+     * old worker, which has already applied those rules.
      */
     private static ServiceConfig asRemoved(ServiceConfig service, BackendSection section) {
         return StoredServices.edit(

@@ -56,12 +56,12 @@ final class RequestForwarding {
                     "http-after-response allow");
 
     /**
-     * An internal frontend.
+     * An internal frontend, which receives the requests that an old worker forwards.
      *
-     * @param isIpv6 whether it serves IPv6 clients. They need a separate frontend, because {@code
-     *     option forwardfor} accepts only one {@code except} network.
-     * @param waits whether it delays requests by one second, so that the old worker can hand over
-     *     its stick tables
+     * @param isIpv6 whether the frontend serves IPv6 clients. These clients need a separate
+     *     frontend, because {@code option forwardfor} accepts only one {@code except} network.
+     * @param waits whether the frontend delays requests by one second. The delay gives the old
+     *     worker time to hand over its stick tables.
      */
     record Frontend(boolean isIpv6, boolean waits) {
         String name() {
@@ -110,9 +110,13 @@ final class RequestForwarding {
     }
 
     /**
-     * Prepares a section of the template for forwarded requests. A {@code defaults} section or a
-     * section with {@code @servers} gets a skip rule for each rule set that it uses. A section with
-     * {@code @servers} also gets an {@code @rules} directive, which expands to {@link #rules}.
+     * Modifies a template section so that its rules are not applied twice to a forwarded request.
+     * Only {@code defaults} sections and sections that contain {@code @servers} are modified.
+     *
+     * <p>For each kind of rule that the section uses, such as {@code http-request}, this method
+     * inserts a rule that lets forwarded requests skip the remaining rules of that kind. In a
+     * section with {@code @servers}, it also inserts an {@code @rules} directive, which expands to
+     * the result of {@link #rules}.
      */
     static void prepareSection(List<String> lines) {
         int servers = indexOf(lines, "@servers");
@@ -197,8 +201,8 @@ final class RequestForwarding {
         }
         String name = words.get(1);
         if (words.contains("prefix")) {
-            // Duplicate the "SERVER~" prefix of the cookie value, because each of the two workers
-            // removes one.
+            // Duplicate the "SERVER~" prefix of the cookie value. The request passes through both
+            // the old and the current worker, and each worker removes one prefix.
             return Optional.of(
                     "http-request replace-header cookie '^(.*; *)?%s=([^~;]*~)(.*)' '\\1%s=\\2\\2\\3'"
                             .formatted(name, name));
@@ -219,10 +223,11 @@ final class RequestForwarding {
         if (!appliesTo(section)) {
             return List.of();
         }
-        // These servers must be excluded from load balancing. Normally they are disabled, which
-        // also keeps them out of the metrics, and force-persist makes them reachable. However,
-        // force-persist would make the old worker delete a persistence cookie from the response.
-        // Backends with a cookie therefore use weight 0 instead.
+        // The forwarding servers must not take part in load balancing. Normally they are marked as
+        // disabled, which also hides them from the metrics, and force-persist lets forwarded
+        // requests reach them anyway. In a backend with a persistence cookie, force-persist would
+        // make the old worker delete that cookie from the response. Such a backend gives the
+        // forwarding servers weight 0 instead.
         boolean hasCookie = section.has("cookie");
         String options =
                 (hasCookie ? "weight 0" : "disabled")
@@ -256,8 +261,9 @@ final class RequestForwarding {
     /** Returns the directives of an internal frontend, other than its mode and address. */
     List<String> frontendLines(Frontend frontend) {
         List<String> lines = new ArrayList<>(lenientOptions);
-        // The old worker has already added the header, so exempt all clients here. An "except"
-        // network on the frontend also applies to the same option in the backend.
+        // The old worker has already added the header, so it must not be added again. To prevent
+        // that, set the option with an "except" network that matches every client. The frontend's
+        // "except" network also disables the same option in the backend.
         String everyClient = frontend.isIpv6() ? "::/0" : "0.0.0.0/0";
         headerOptions.forEach(option -> lines.add(option + " except " + everyClient));
         if (frontend.waits()) {

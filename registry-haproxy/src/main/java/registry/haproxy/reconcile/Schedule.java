@@ -13,8 +13,8 @@ final class Schedule {
     static final Duration FULL_PASS_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The interval between polls of the servers, and the delay of the next full pass after a
-     * change.
+     * The interval between polls of HAProxy's servers. It is also the delay between a change and
+     * the next full pass.
      */
     static final Duration SERVER_POLL_INTERVAL = Duration.ofMillis(250);
 

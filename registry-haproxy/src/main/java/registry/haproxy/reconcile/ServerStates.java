@@ -45,7 +45,12 @@ final class ServerStates {
 
     private Map<String, List<Slot>> lastKnown;
 
-    /** Starts from the contents of the state file of an earlier run, which may be empty. */
+    /**
+     * Creates an instance from the state file of an earlier run.
+     *
+     * @param saved the contents of that file. If they are empty or malformed, no state is known
+     *     initially.
+     */
     ServerStates(String saved) {
         try {
             lastKnown = Slot.parse(saved);
@@ -164,9 +169,10 @@ final class ServerStates {
         }
         int state = slot == null ? 0 : slot.operational();
         if (forbidsWarnings) {
-            // With zero-warning, any saved state other than running or maintenance is fatal,
-            // because HAProxy warns about it. Save a server that is down as in maintenance. The
-            // reconciler later puts it back into service like a new server.
+            // HAProxy logs a warning for any saved state other than running or maintenance, and
+            // zero-warning makes that warning fatal. A server that is down is therefore saved in
+            // the maintenance state. The reconciler later puts it back into service in the same
+            // way as a new server.
             admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
             state = RUNNING;
         }

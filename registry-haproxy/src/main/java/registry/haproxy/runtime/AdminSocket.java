@@ -18,7 +18,10 @@ import java.util.Optional;
 public final class AdminSocket {
     private AdminSocket() {}
 
-    /** Returns the path of the second socket. */
+    /**
+     * Returns the path of the additional admin-level socket. That socket is used if the user binds
+     * {@code socket} at a lower level.
+     */
     public static Path alternative(Path socket) {
         return Path.of(socket + ".admin");
     }

@@ -51,11 +51,13 @@ public record SlotChange(String description, List<Command> commands) {
 
     /**
      * Returns a change that sets a slot to the address, weight and state of an instance. The change
-     * has no commands if the slot already matches. If the server has an agent check, the weight is
-     * left to the agent. The state is also left to the agent, except while the instance is
-     * draining.
+     * has no commands if the slot already matches.
      *
-     * @param waitsForCheck whether a server that enters service stays down until its check passes
+     * <p>If the server has an HAProxy {@code agent-check}, that check controls the server's weight.
+     * It also controls the server's state, except while the instance is draining.
+     *
+     * @param waitsForCheck whether a server that enters service stays down until its health check
+     *     passes
      */
     public static SlotChange serve(
             String backend, Slot slot, DesiredServer desired, boolean waitsForCheck) {

@@ -177,8 +177,9 @@ class ReconcilerTest {
     }
 
     /**
-     * Connections must stay open in a user-written backend. HAProxy would not retry an aborted
-     * request there, and the server may only be paused.
+     * In a backend that the user wrote, connections to an unresponsive server must stay open.
+     * HAProxy would not retry an aborted request in such a backend, and the server may only be
+     * paused.
      */
     @Test
     void closesConnectionsToUnresponsiveServerOnlyInGeneratedBackend() throws IOException {

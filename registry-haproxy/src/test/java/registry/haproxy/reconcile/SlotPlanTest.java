@@ -272,8 +272,9 @@ class SlotPlanTest {
     }
 
     /**
-     * Starting from a random state, a single plan must put exactly those instances into service
-     * that it found a slot for. It must not reuse a slot that still has connections.
+     * Applies one plan to a random initial state. Afterward, the servers in service must be exactly
+     * the desired instances that were given a slot. The plan must not reuse a slot that still has
+     * connections.
      */
     @Test
     void convergesFromRandomStateInOnePlan() {
@@ -334,8 +335,9 @@ class SlotPlanTest {
                         .as("seed %d", seed)
                         .isEqualTo(desiredServer.draining());
             }
-            // Only a plan that placed all instances must converge. Otherwise, the next plan may
-            // put the unplaced instances into the slots that this one frees.
+            // If every instance was given a slot, a second plan must have nothing to add. This is
+            // not required otherwise, because the second plan may use slots that the first plan
+            // has freed.
             if (plan.unplaced().isEmpty()) {
                 assertThat(plan(instances, after, connected.toArray(String[]::new)).additions())
                         .as("seed %d", seed)

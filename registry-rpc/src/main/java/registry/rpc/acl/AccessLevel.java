@@ -8,7 +8,10 @@ import java.util.Optional;
 public enum AccessLevel {
     DENY,
     READ,
-    /** Permission to read all keys under a prefix. Valid only in key rules. */
+    /**
+     * Permission to run prefix queries on keys. Such queries require it only if {@code
+     * acl.enable_key_list_policy} is set. Valid only in key rules.
+     */
     LIST,
     WRITE;
 

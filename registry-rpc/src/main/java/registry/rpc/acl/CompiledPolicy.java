@@ -110,8 +110,8 @@ public final class CompiledPolicy {
     }
 
     /**
-     * Returns whether this policy is in warn mode, in which missing permissions are recorded but
-     * not enforced.
+     * Returns whether this policy is in warn mode. In that mode, a missing permission is recorded
+     * but not enforced, unless it is a permission on the {@code acl} resource.
      */
     public boolean isWarnMode() {
         return !warnModeAccessor.isEmpty();
@@ -128,9 +128,9 @@ public final class CompiledPolicy {
     }
 
     /**
-     * In warn mode, records a missing permission and returns true to allow the request anyway.
-     * Returns false outside warn mode, and always for ACL management. Otherwise any caller could
-     * create a token that keeps its permissions after enforcement starts.
+     * Returns whether warn mode allows a request that lacks a permission, and if so, records the
+     * missing permission. Warn mode never allows ACL management. If it did, any caller could create
+     * a token whose permissions would remain after ACLs are enforced.
      */
     private boolean allowWithWarning(Permission permission, boolean prefix) {
         if (warnModeAccessor.isEmpty() || permission.resource() == Resource.ACL) {

@@ -50,7 +50,8 @@ public record Admission(
         NO_CERTIFICATE,
         /**
          * A certificate that is signed by the configured CA but is not valid for this datacenter's
-         * server name.
+         * server name. If {@code verify_server_hostname} is disabled, server certificates also get
+         * this value.
          */
         CLIENT_CERTIFICATE,
         /**

@@ -65,8 +65,9 @@ public final class DatagramCipher {
     }
 
     /**
-     * Decrypts a datagram. Returns null if it fails authentication, is a replay, or is unencrypted
-     * while encryption is required.
+     * Decrypts a datagram. Returns null if it uses an unknown key, fails authentication or is a
+     * replay. An unencrypted datagram is returned unchanged if encryption is optional, and
+     * otherwise results in null.
      */
     public byte @Nullable [] open(byte[] datagram, int length) {
         ByteBuffer in = ByteBuffer.wrap(datagram, 0, length);

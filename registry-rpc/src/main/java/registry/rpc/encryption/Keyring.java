@@ -64,10 +64,12 @@ public final class Keyring {
     /**
      * Opens the keyring file, or creates it with the configured key.
      *
-     * <p>The file takes precedence over the configuration, because keys are rotated at run time.
-     * The exception is a {@linkplain #confirm provisional} file, whose key may simply be wrong.
+     * <p>The file normally takes precedence over the configured key, because keys are rotated at
+     * run time. However, the configured key replaces a {@linkplain #confirm provisional} file. The
+     * key in such a file has never been used to join other members, so it may be wrong.
      *
-     * @param file a JSON list of keys; null to keep the keyring only in memory
+     * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring
+     *     only in memory
      * @throws IOException if the file is invalid, or a key is required and there is none
      */
     public static Keyring of(Config config, @Nullable Path file) throws IOException {

@@ -210,8 +210,9 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match on a collection. If the selector continues into a collection of records, the
-     * match succeeds if any record matches.
+     * Compiles a match on a collection. If the selector ends at the collection, the match applies
+     * to the collection as a whole. Otherwise the selector names a field of the elements, and the
+     * match succeeds if that field matches in any element.
      */
     private static Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
             throws FilterParser.FilterSyntaxException {

@@ -52,8 +52,8 @@ final class FilterParser {
     private static final Pattern WHITESPACE = Pattern.compile("[ \\t\\r\\n]*");
 
     /**
-     * The tokens that can follow a selector. They are used to tell the keyword {@code not} from a
-     * field named {@code not}.
+     * The tokens that mark a preceding {@code not} as a field name. Before any other token, {@code
+     * not} is the negation keyword.
      */
     private static final Set<String> AFTER_SELECTOR =
             Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");

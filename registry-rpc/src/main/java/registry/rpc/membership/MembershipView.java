@@ -69,7 +69,11 @@ public interface MembershipView {
     }
 
     enum State {
-        /** The local agent before its startup has completed. Other members never see this state. */
+        /**
+         * The state of the local agent before its startup has completed. This state is not gossiped
+         * to other members. The leader also assigns it internally to a member whose catalog node
+         * must be left unchanged for now.
+         */
         STARTING,
         ALIVE,
         LEAVING,

@@ -178,8 +178,8 @@ final class Connections implements AutoCloseable {
         self[0] = connection;
         rejectionReasons.remove(stream.socket().getInetAddress());
         if (role != null && protocol.isServerOnly()) {
-            // Close the old connection first, so that the handler sees it close before the first
-            // frame of the new one.
+            // Close the old connection before starting the new one. The handler is then notified
+            // of the close before it receives any frame from the new connection.
             PeerConnection old = onePerPeer.put(peer, connection);
             if (old != null) {
                 old.close(new IOException("replaced by a newer connection"));

@@ -234,8 +234,8 @@ public final class PeerConnection {
     private ByteArrayOutputStream queue = new ByteArrayOutputStream(INITIAL_BUFFER_BYTES);
 
     /**
-     * The {@link System#nanoTime} at which the last complete frame arrived. A partial frame does
-     * not count as activity.
+     * The {@link System#nanoTime} at which the last complete frame arrived or the read timeout was
+     * restarted. A partial frame does not count as activity.
      */
     private volatile long lastRead = System.nanoTime();
 
@@ -457,7 +457,9 @@ public final class PeerConnection {
         } else if (pending.containsKey(id)) {
             body = readBody(length);
         } else {
-            in.skipNBytes(length); // The call is no longer pending.
+            in.skipNBytes(
+                    length); // The frame is a ping, a pong, or the response to a call that is no
+                             // longer pending.
         }
         lastRead = System.nanoTime();
         expectingResponse = false;
@@ -535,8 +537,11 @@ public final class PeerConnection {
     }
 
     /**
-     * Returns whether this connection is open and active on a different host than {@code other}. It
-     * is active if a frame has arrived after the {@code System.nanoTime} value {@code since}.
+     * Returns whether this connection is open, has been active recently, and leads to a different
+     * host than {@code other}.
+     *
+     * @param since the {@code System.nanoTime} value after which a frame must have arrived for the
+     *     connection to count as active
      */
     boolean isActiveOnOtherHost(Socket other, long since) {
         return isOpen() && lastRead - since > 0 && !host().equals(host(other));

@@ -263,9 +263,9 @@ public record AclEndpoint(
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
         AclOp.Bootstrap op = AclRequestParser.bootstrap(request, resetFile);
-        // This route needs no token, so reject the request here to keep it out of the Raft log.
-        // Skip the check for a retry that has a stored result, because the retry must receive that
-        // result.
+        // Anyone can call this route without a token, so check the request before proposing it.
+        // This keeps rejected requests out of the Raft log. Skip the check when retrying a
+        // bootstrap that was already applied, because the retry must receive the stored result.
         if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
             op.requireAllowed(state);
         }

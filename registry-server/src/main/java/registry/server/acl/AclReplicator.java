@@ -252,8 +252,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Returns a problem for the health summary if this server is the leader and replication has
-     * been failing for at least a minute. Otherwise returns an empty list.
+     * Returns a problem for the health summary if this server is the leader, the last round has
+     * failed, and the replication lag is at least a minute. Otherwise returns an empty list.
      */
     public synchronized List<Finding> findings() {
         if (error.isEmpty()

@@ -21,7 +21,10 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** The tables of tokens, policies and roles. The index key of each table is its name. */
+/**
+ * The tables of tokens, policies and roles. Each table has an index for blocking queries, which is
+ * stored under the table's name.
+ */
 @Deterministic
 public final class AclTables {
     /** The ID of the built-in global-management policy, which grants every permission. */
@@ -35,7 +38,10 @@ public final class AclTables {
                     "Builtin Policy that grants unlimited read-only access to all components",
                     formatRules(Rule.everywhere(AccessLevel.READ)));
 
-    /** The index key that records the last ACL bootstrap. Its index is 0 before the first one. */
+    /**
+     * The key under which the Raft index of the last ACL bootstrap is stored. That index is 0
+     * before the first bootstrap.
+     */
     static final String BOOTSTRAP = "acl-bootstrap";
 
     private static final TableDef.SecondaryIndex<StoredToken> BY_SECRET =

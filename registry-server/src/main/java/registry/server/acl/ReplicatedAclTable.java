@@ -20,9 +20,11 @@ import registry.server.state.Tx;
 
 /**
  * The table that records which tokens, policies and roles are replicas from the primary datacenter.
- * All other objects are <em>local</em>, including replicas that were modified while this datacenter
- * had no primary. Local objects are updated in this datacenter, and replication does not overwrite
- * them with different content.
+ *
+ * <p>All other objects are <em>local</em>. A replica also becomes local if it is modified while
+ * this datacenter has no primary datacenter. Writes to a local object are applied in this
+ * datacenter instead of being forwarded. Replication does not overwrite a local object with
+ * different content, except for an anonymous token that has no permissions.
  */
 @Deterministic
 public final class ReplicatedAclTable {
@@ -68,7 +70,11 @@ public final class ReplicatedAclTable {
                 && copies.stream().noneMatch(copy -> copy.cluster().equals(cluster));
     }
 
-    /** Records that an object that was just stored is a replica. */
+    /**
+     * Marks an object as a replica. Call this after the object has been stored.
+     *
+     * @param source the object's hash in the primary datacenter
+     */
     static void recordReplica(Tx tx, TableDef<?> table, String id, String source, String cluster) {
         String stored = Objects.requireNonNull(hash(tx.get(table, id)));
         tx.put(REPLICAS, new Copied(key(table, id), source, stored, cluster));
@@ -138,13 +144,13 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Returns whether an object is out of date in this datacenter and can be replicated. If it
-         * conflicts with a local object, records the conflict and returns false. An object that
-         * links to a skipped object is also skipped, because the missing policy may contain deny
-         * rules.
+         * Returns whether an object is out of date in this datacenter and can be replicated. An
+         * object that conflicts with a local object is skipped: this method records the conflict
+         * and returns false. A token or role that links to a skipped object is skipped too.
+         * Replicating it without that link could drop deny rules and grant too much access.
          *
-         * @param name the value in the table's first secondary index: the name, or the digest of a
-         *     token's secret
+         * @param name the object's value in the table's first secondary index. This is the name of
+         *     a policy or role, or the digest of a token's secret.
          */
         private <R> boolean needsReplication(
                 TableDef<R> table, R row, String name, String title, List<AclGrants.Link> links) {

@@ -132,9 +132,12 @@ public final class StateTokenResolver implements TokenResolver {
 
     /**
      * Returns the token that an agent has generated for its node, or the anonymous token if no
-     * member has a valid claim to it. Digests are public, so another member can announce the same
-     * digest. Every member that announces it is therefore considered, so a copied digest cannot
-     * displace the node that holds the secret.
+     * member has a valid claim to it.
+     *
+     * <p>Digests are public, so a malicious member can announce the digest of another member's
+     * token. The result therefore includes every member with a valid claim, not just the first one.
+     * This prevents a copied digest from taking permissions away from the agent that holds the
+     * secret.
      */
     private AclToken nodeToken(State state, List<Claim> claims, String digest) {
         List<AclGrants.NodeIdentity> identities =

@@ -8,7 +8,10 @@ import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
-/** The tables of auth methods and binding rules. The index key of each table is its name. */
+/**
+ * The tables of auth methods and binding rules. Each table has an index for blocking queries, which
+ * is stored under the table's name.
+ */
 @Deterministic
 public final class AuthMethodTables {
     private static final TableDef.SecondaryIndex<BindingRule> BY_METHOD =

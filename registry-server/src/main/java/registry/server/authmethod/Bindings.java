@@ -128,8 +128,8 @@ final class Bindings {
             case "role" -> roles.addAll(linksTo(AclTables.ROLES, name));
             case "policy" -> {
                 List<Link> links = linksTo(AclTables.POLICIES, name);
-                // A rule can grant the management policy only by naming it literally, not through
-                // a placeholder.
+                // A rule can bind the global-management policy directly only if it names that
+                // policy literally, not through a placeholder.
                 if (!name.equals(rule.bindName())) {
                     links.removeIf(link -> link.id().equals(AclTables.MANAGEMENT));
                 }

@@ -105,7 +105,7 @@ final class JwtVerifier {
                 return claims;
             }
         } catch (UncheckedIOException e) {
-            // Reported below.
+            // The payload is not valid JSON. Fall through to the denial below.
         }
         throw Denials.of("the JWT's payload is not a JSON object");
     }

@@ -28,8 +28,9 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * Exchanges JWTs for ACL tokens, and deletes these tokens on logout. Runs on the leader. A login
- * needs no token, so a rejected login must not reach the Raft log. Thread-safe.
+ * Exchanges JWTs for ACL tokens, and deletes these tokens on logout. Runs on the leader. Any client
+ * can attempt a login without an ACL token, so logins are checked before they are proposed. This
+ * keeps rejected logins out of the Raft log. Thread-safe.
  */
 final class LoginHandler {
     static final int MAX_REQUEST_BYTES = 32 << 10;

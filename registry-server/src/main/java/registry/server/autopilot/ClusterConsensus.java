@@ -243,8 +243,8 @@ public final class ClusterConsensus implements Consensus {
                     && member.state() == State.ALIVE
                     && !member.id().equals(config.nodeId())) {
                 // If a server does not respond on the RPC port, use only the cluster ID from its
-                // gossip metadata. Unverified metadata can then delay the bootstrap, but cannot
-                // affect its outcome.
+                // gossip metadata. Such a server can delay the bootstrap, but it cannot cast a
+                // vote or become an initial voter.
                 responding.stream()
                         .filter(server -> server.nodeId().equals(member.id()))
                         .findFirst()
@@ -388,9 +388,10 @@ public final class ClusterConsensus implements Consensus {
             voters.resetLeaderState();
             return false;
         }
-        // Do not change the membership while another cluster's claim to replace this one is
-        // undecided (see Succession). If the recovered server were removed from the voters, a
-        // valid claim would appear to be false.
+        // Do not change the membership while a recovered cluster claims to replace this one and
+        // the claim is undecided (see Succession). A claim counts as disproved if the recovered
+        // server is not a Raft peer of this cluster. Removing that server now would therefore
+        // disprove a valid claim.
         return !node.isReadyLeader() || !succession.hasPendingClaim() && voters.reconcile(node);
     }
 

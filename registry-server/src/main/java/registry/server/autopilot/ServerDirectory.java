@@ -86,8 +86,9 @@ final class ServerDirectory {
     }
 
     /**
-     * Records the identities of the responding servers. As long as a server responds at its known
-     * address, that address is kept, even if a copy of its disk responds at another address.
+     * Records the identities of the responding servers. A server that runs on a copy of another
+     * server's disk reports the same Raft ID from a different address. Such a report is ignored as
+     * long as the original server still responds at its known address.
      */
     void update(List<ServerIdentity> responding) {
         List<ServerIdentity> eligible =
@@ -228,10 +229,11 @@ final class ServerDirectory {
     }
 
     /**
-     * Stores the addresses of the Raft peers for the next start. Call this periodically. The
-     * addresses are written whenever they change. They are also written once after startup, in case
-     * their row backup was lost. The write runs in the background, so a stalled disk does not block
-     * the caller.
+     * Stores the addresses of the Raft peers on disk for the next start. Call this periodically.
+     *
+     * <p>The addresses are written whenever they change. They are also written once after startup,
+     * because each write refreshes the backup copy that is used to repair a damaged database. The
+     * write runs in the background, so a stalled disk does not block the caller.
      */
     synchronized void saveAddresses(List<Peer> peers) {
         SortedMap<String, InetSocketAddress> found = new TreeMap<>();

@@ -57,7 +57,8 @@ final class Succession {
     /**
      * Creates an instance with no pending claims.
      *
-     * @param copies the cluster IDs that {@link #copies} returned before the last restart
+     * @param copies the IDs of the clusters that are already known to be related to this one
+     *     through a copied disk; see {@link #copies}
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);

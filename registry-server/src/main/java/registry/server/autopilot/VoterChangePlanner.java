@@ -143,9 +143,10 @@ record VoterChangePlanner(
                             ? List.of(remove)
                             : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
-                // Wait until the previous Raft ID can be removed. A new leader initially considers
-                // all voters alive, and promoting the replacement now would leave a dead voter
-                // that counts toward every quorum.
+                // Do not promote the replacement until its previous Raft ID can be removed. That
+                // may not be possible yet, because a new leader initially considers all voters
+                // alive. Promoting now would leave the previous ID as a dead voter that counts
+                // toward every quorum.
                 continue;
             }
             if (!isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter()) {

@@ -76,8 +76,8 @@ public final class CatalogFeature implements Feature {
                                                         server.config().nodeName(), term));
                             }
                             lastTerm.set(term);
-                            // The leader loop runs every task at the start of a term, so the
-                            // interval is irrelevant.
+                            // This task only needs to run once per term. The leader loop runs
+                            // every task when a term starts, so any long interval will do.
                             return Duration.ofHours(1);
                         }));
     }
@@ -89,7 +89,8 @@ public final class CatalogFeature implements Feature {
 
     private static Predicate<Instance> visibleInstances(
             Authorizer caller, State state, ServerRequest request) {
-        // A plain list of service names reveals nothing about nodes.
+        // An unfiltered list of service names reveals nothing about nodes, so it does not require
+        // node:read.
         if (request.route() == CatalogEndpoint.SERVICES
                 && !request.has("node-meta")
                 && !request.has("filter")) {

@@ -22,9 +22,12 @@ public final class CatalogPermissions {
     private CatalogPermissions() {}
 
     /**
-     * Authorizes a registration. A new or changed node and its node checks require {@code
-     * node:write}, as does a registration without a service or checks. An instance and its checks
-     * require {@code service:write} on both the current and the new service name.
+     * Authorizes a registration.
+     *
+     * <p>The caller needs {@code node:write} to create or change the node, to write a node check,
+     * or to send a registration that has no service or checks. The caller needs {@code
+     * service:write} to write a service instance or its checks. If the instance is renamed, that
+     * permission is required for both the old and the new service name.
      */
     static void register(State state, Authorizer caller, CatalogRegistration registration) {
         Node node = CatalogTable.node(state, registration.node());

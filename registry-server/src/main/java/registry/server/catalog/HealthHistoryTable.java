@@ -18,7 +18,7 @@ import registry.server.state.Tx;
 public final class HealthHistoryTable {
     /**
      * The maximum number of changes kept per check, so that a flapping check does not evict the
-     * history of other checks. Agents apply the same limit.
+     * history of other checks.
      */
     static final int MAX_PER_CHECK = 100;
 
@@ -45,9 +45,13 @@ public final class HealthHistoryTable {
     private HealthHistoryTable() {}
 
     /**
-     * Records a change if a write has changed the status of a check. A new check is recorded in two
-     * cases only: it is serfHealth, which means that a node has joined; or it is not passing and
-     * has output (or notes, for a maintenance check).
+     * Records a change in the status of a check. A new check is recorded in only two cases:
+     *
+     * <ul>
+     *   <li>It is the serfHealth check, which means that a node has joined.
+     *   <li>It is not passing and states a reason. The reason is the check's output, or its notes
+     *       if it is a maintenance check.
+     * </ul>
      *
      * @param before the previous version of the check, or null if it is new
      */

@@ -51,24 +51,30 @@ public final class IndexKeys {
     }
 
     /**
-     * Returns the watch key for the instances of a service and their nodes, excluding checks. It
-     * has no index.
+     * Returns the watch key for the instances of a service and their nodes, excluding checks. No
+     * index is stored under this key.
      */
     public static String instances(String name) {
         return "instances/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Returns the watch key for a node and its instances. It has no index. */
+    /** Returns the watch key for a node and its instances. No index is stored under this key. */
     public static String node(String name) {
         return "node/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Returns the watch key for the checks of a node and of its instances. It has no index. */
+    /**
+     * Returns the watch key for the checks of a node and of its instances. No index is stored under
+     * this key.
+     */
     public static String nodeChecks(String name) {
         return "node-checks/" + Keys.fold(name) + Keys.END;
     }
 
-    /** Returns the watch key for the checks bound to a service's instances. It has no index. */
+    /**
+     * Returns the watch key for the checks bound to a service's instances. No index is stored under
+     * this key.
+     */
     public static String serviceChecks(String name) {
         return "service-checks/" + Keys.fold(name) + Keys.END;
     }

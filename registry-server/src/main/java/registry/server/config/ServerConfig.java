@@ -68,10 +68,12 @@ public record ServerConfig(
      *
      * @param bootstrapExpect the number of servers to wait for before the first election
      * @param raftMultiplier scales the election and heartbeat timeouts
-     * @param raftSnapshotBytes the log size that triggers a snapshot
+     * @param raftSnapshotBytes the log size that triggers a snapshot. If the last snapshot was
+     *     larger, its size is used instead.
      * @param sessionTtlMin the shortest TTL that a session may have
      * @param autopilot the Autopilot configuration until an operator writes one
-     * @param deadServerDelay how long a voter must be dead before Autopilot removes it
+     * @param deadServerDelay how long a voter must be dead before Autopilot removes it without a
+     *     replacement. The delay does not apply while the number of voters is even.
      */
     public record Options(
             int bootstrapExpect,

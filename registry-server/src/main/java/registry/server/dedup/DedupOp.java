@@ -8,8 +8,9 @@ import registry.server.state.Tx;
 
 /**
  * A wrapper that applies a command at most once, even if the write is retried. The result is either
- * the command's result or the {@link registry.api.ApiException} that rejected the command. A
- * rejection is returned instead of thrown, because throwing would roll back the stored outcome.
+ * the command's result or the {@link registry.api.ApiException} that rejected the command. The
+ * first attempt returns a rejection instead of throwing it, because throwing would roll back the
+ * stored outcome. A later attempt throws the stored rejection.
  *
  * @param part the position of this command within its write, which may consist of several commands
  */

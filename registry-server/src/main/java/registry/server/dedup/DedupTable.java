@@ -65,8 +65,8 @@ public final class DedupTable {
     static final int MAX_LARGE_CLIENTS_BYTES = 8 << 20;
 
     /**
-     * How long an inactive client is kept. Far longer than any write is in flight, even in a frozen
-     * process.
+     * How long an inactive client is kept. This is far longer than a write can stay in flight, even
+     * if its process is frozen for a while.
      */
     private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
 
@@ -177,11 +177,12 @@ public final class DedupTable {
     }
 
     /**
-     * Frees space for the updated client's results by shrinking the other large clients, least
-     * recently active first. An idle client is removed. An active client may still retry a write,
-     * so it keeps its outcomes and loses only the result values.
+     * Frees space for the results of {@code updated}. Visits the other clients that exceed {@link
+     * #SMALL_CLIENT_BYTES}, starting with the least recently active one. An idle client is removed.
+     * An active client may still retry a write, so only its result values are dropped and its
+     * outcomes are kept.
      *
-     * @return whether the updated client's results fit
+     * @return whether the results of {@code updated} now fit
      */
     private static boolean makeRoomForBytes(Tx tx, CachedResults updated) {
         List<CachedResults> large =

@@ -22,8 +22,9 @@ import registry.server.state.State;
  */
 public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
     /**
-     * Confirms that the current write will never be applied. If this method returns normally, the
-     * caller may report the rejection. It may block on a Raft proposal.
+     * Makes the rejection of the current write final. If this method returns normally, the caller
+     * may report the rejection, because no attempt of the write will be applied afterward. This
+     * method may block on a Raft proposal.
      *
      * @param mayUseLog false if the client must not be able to append to the log
      * @throws ApiException with the outcome of an earlier attempt, or of kind {@code UNKNOWN} if
@@ -39,8 +40,8 @@ public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
         if (outcome == null && mayUseLog) {
             try {
                 log.accept(reject);
-                // Proposing the rejection returns normally only if an earlier attempt reached the
-                // log first.
+                // A RejectOp always throws when it is applied. If the proposal did not throw, an
+                // earlier attempt reached the log first, so look up the outcome of that attempt.
                 outcome = DedupTable.outcome(state.get(), id).orElse(null);
             } catch (ApiException logged) {
                 outcome = logged;

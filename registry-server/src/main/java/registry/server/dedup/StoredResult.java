@@ -14,7 +14,10 @@ import registry.server.state.ResultType;
  */
 @Deterministic
 record StoredResult(Outcome outcome, String type, @Nullable String value) {
-    /** The maximum length of a value. A larger result keeps only its outcome. */
+    /**
+     * The maximum length of a stored value, in characters. If a value is longer, only the outcome
+     * is stored.
+     */
     static final int MAX_VALUE_CHARS = 32 << 10;
 
     /** The approximate memory of an entry without its value. */
@@ -60,10 +63,10 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
     }
 
     /**
-     * Returns the result for a retry.
+     * Returns the stored result as the response to a retry.
      *
-     * @throws ApiException the original rejection, or {@code RESULT_LOST} if the command was
-     *     applied and only that outcome was kept
+     * @throws ApiException the original rejection if the command was rejected, or an exception of
+     *     kind {@code RESULT_LOST} if the command was applied but its result value was not kept
      */
     <R> R replay(ResultType<R> expected) {
         if (outcome != Outcome.REJECTED && type.equals(expected.name())) {

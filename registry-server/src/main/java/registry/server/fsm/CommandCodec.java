@@ -52,7 +52,9 @@ final class CommandCodec {
      *
      * @throws IllegalStateException if no feature declares the command
      */
-    @SuppressWarnings("unchecked") // A declaration has the result type of its op class.
+    @SuppressWarnings(
+            "unchecked") // The cast is safe because CommandType pairs an op class with its result
+                         // type.
     static <R> CommandType<R> typeOf(Op<R> op) {
         CommandType<?> type = BY_CLASS.get(op.getClass());
         if (type == null) {

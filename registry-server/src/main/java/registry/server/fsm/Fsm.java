@@ -138,7 +138,8 @@ public final class Fsm implements StateMachine {
      * @return the new state, or {@code before} if the command is rejected
      */
     public static State after(State before, long index, long time, Op<?> op) {
-        // An import may use any feature level. Its level is computed from the final rows.
+        // Allow every supported feature level here. The level that the imported state requires is
+        // computed from its rows at the end of the import.
         var tx =
                 new Tx(
                         before.withFeatureLevel(Features.SUPPORTED_LEVEL),

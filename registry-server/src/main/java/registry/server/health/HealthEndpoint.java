@@ -147,7 +147,8 @@ public final class HealthEndpoint {
 
     /**
      * Serves {@code /v1/health/service/NAME}: the instances with their node and checks, sorted by
-     * node and then by ID. With {@code passing}, only instances whose checks all pass are returned.
+     * node and then by ID. With {@code near}, the instances on that node come first. With {@code
+     * passing}, only instances whose checks all pass are returned.
      */
     public ReadPlan service(ServerRequest request) {
         return instances(request, request.name("service name"));

@@ -155,7 +155,8 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
 
     /**
      * Authorizes a read. A single key requires {@code key:read} whether or not it exists. A prefix
-     * query instead omits the keys that the caller may not read.
+     * query instead omits the keys that the caller may not read. If {@code keyListPolicy} is set, a
+     * prefix query also requires {@code key:list} on the prefix.
      */
     void check(State state, Authorizer caller, ServerRequest request) {
         if (!isPrefixQuery(request)) {
@@ -172,8 +173,8 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     public ReadPlan get(ServerRequest request) {
         String name = request.name();
         if (request.has("keys")) {
-            // If no key matches, the response is 404. The exception is the empty prefix, for which
-            // it is an empty list.
+            // If no key matches a non-empty prefix, respond with 404. If the prefix is empty,
+            // respond with an empty list instead.
             return tree(request, name.isEmpty(), pairs -> names(request, pairs));
         }
         if (request.has("recurse")) {

@@ -62,8 +62,8 @@ public final class KvTable {
     }
 
     /**
-     * Adjusts a restored pair so that its lock index never decreases. If the restore changes the
-     * lock's holder, this counts as a new acquisition and increases the lock index.
+     * Adjusts a restored pair so that its lock index never decreases. If the restore gives the lock
+     * to a different session, this counts as a new acquisition and increases the lock index.
      */
     private static KvPair restorePair(
             KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {
@@ -116,8 +116,9 @@ public final class KvTable {
     }
 
     /**
-     * Returns the index of the last change under the prefix. Returns the index of the whole store
-     * if the prefix is the empty string or matches no key.
+     * Returns the index of the last change under the prefix, or the {@link #REAPED} index if that
+     * is higher. Returns the index of the whole store if the prefix is the empty string or matches
+     * no key.
      */
     static long treeIndex(StateView state, String prefix) {
         long newest =

@@ -24,19 +24,20 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The admission control with which the leader rejects commands that would exhaust the heap of a
- * server. Each table declares its {@link MemoryAccounting}.
+ * A proposer that rejects commands that would exhaust the heap of a server. It runs on the leader.
+ * Each table declares its policy as a {@link MemoryAccounting}. There are two thresholds:
  *
  * <ol>
- *   <li>When the smallest heap is five eighths full, application data (keys, sessions and prepared
- *       queries) may grow only within a small allowance. The next eighth is reserved for the
- *       catalog.
- *   <li>When a heap is three quarters full, limited tables get no new rows, and their existing rows
- *       may grow only within a second allowance.
+ *   <li>When the smallest heap in the cluster is five eighths full, application data (keys,
+ *       sessions and prepared queries) may grow only within a small allowance. This reserves the
+ *       next eighth of the heap for the catalog.
+ *   <li>When any heap is three quarters full, new rows are rejected in every table whose policy
+ *       requires it. Existing rows that are not application data may grow only within a second
+ *       allowance.
  * </ol>
  *
- * <p>Check results, renewals, deregistrations and deletes therefore keep working. A command is
- * measured by a dry run, which happens only above the first threshold.
+ * <p>Check results, session renewals, deregistrations and deletes therefore keep working. Above the
+ * first threshold, the leader measures the growth that each command causes with a dry run.
  */
 public final class MemoryAdmissionControl implements Proposer {
 
@@ -49,8 +50,9 @@ public final class MemoryAdmissionControl implements Proposer {
     private static final String FULL = " full";
 
     /**
-     * The maximum growth, in bytes, for which a command may use the whole allowance. Larger
-     * commands may use only half of it. Acquiring a lock writes less than this.
+     * The maximum number of bytes that a command may add and still count as small. Small commands,
+     * such as lock acquisitions, may use the whole allowance. Larger commands may use only half of
+     * it.
      */
     private static final int SMALL_BYTES = 2 * MemoryAccounting.ROW_OVERHEAD_BYTES;
 
@@ -222,8 +224,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the heap that a server has reported. If the server has not reported one yet, its heap
-     * is assumed to be the same size as this server's.
+     * Returns the heap size and status that a server has reported. If the server has not reported
+     * them yet, assumes that its heap is as large as the local heap and is not full.
      */
     @GuardedBy("this")
     private Heap heap(Consensus.Peer server) {

@@ -48,7 +48,8 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
         try {
             op.apply(trial);
         } catch (ApiException e) {
-            return; // The state machine reports the error.
+            return; // Let the command through. The state machine reports the error when it applies
+                    // the command.
         }
         for (Instance instance : changedInstances(trial)) {
             long length = repeatedLength(trial, instance);

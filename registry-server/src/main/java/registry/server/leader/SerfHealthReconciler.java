@@ -107,8 +107,8 @@ public final class SerfHealthReconciler {
     private final Set<String> failed = new HashSet<>();
 
     /**
-     * The members that have been failed or left since the start of the term. A probe must confirm
-     * their state.
+     * The members whose gossip state has been {@code FAILED} or {@code LEFT} since the start of the
+     * term. A probe must confirm that such a member is gone.
      */
     private final Set<String> unconfirmed = new HashSet<>();
 
@@ -236,9 +236,10 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Returns whether a node may be deregistered. A node that is bound to an agent's token may be
-     * deregistered only after a probe of its address has failed. Otherwise, forged gossip could
-     * remove the node and free its name for another agent's token.
+     * Returns whether a node may be deregistered after gossip has dropped its member or reported it
+     * as left. If the node is bound to an agent's token, a probe of its address must have failed
+     * first. Otherwise, forged gossip could remove the node and free its name for another agent's
+     * token.
      */
     private boolean mayDeregister(Node node) {
         return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
@@ -280,10 +281,12 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Removes the serfHealth check of a node whose ID differs from the member's, because a passing
-     * check reserves the name for that ID. Names are unique in gossip, so the stored ID is stale:
-     * it comes from restored data or from before a reinstallation. Removing the check invalidates
-     * the sessions of the previous agent.
+     * Frees a node name for a gossip member whose ID differs from the ID in the catalog. A passing
+     * serfHealth check reserves the name for the stored ID, so this method removes that check.
+     * Removing the check also invalidates the sessions of the previous agent.
+     *
+     * <p>The stored ID must be stale, because names are unique in gossip. A stale ID is left behind
+     * when a snapshot is restored or a host is reinstalled.
      */
     private void releaseName(State state, @Nullable Node node, MembershipView.Peer member) {
         if (node != null

@@ -34,8 +34,8 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The behavior follows
- * Consul 1.9.8.
+ * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The endpoints that exist
+ * in Consul 1.9.8 follow its behavior.
  */
 public record OperatorEndpoint(
         Proposer proposer,

@@ -46,8 +46,8 @@ public record QueryFailover(
     }
 
     /**
-     * Returns whether the response starts with the query definition, which means that no instance
-     * was found.
+     * Returns whether the response starts with the query definition. The endpoint includes the
+     * definition only if it found no instance.
      */
     private static boolean containsQuery(ApiResponse reply) {
         int prefixLength = Math.min(reply.body().length, "{    'Query'".length() + 1);

@@ -15,9 +15,9 @@ public final class QueryFeature implements Feature {
 
     @Override
     public List<TableSpec<?>> tables() {
-        // Rows are not filtered, because any caller may execute a query; the endpoint decides who
-        // may read its definition. Queries count as application data for memory limits, because
-        // creating a nameless query requires only session:write.
+        // Rows are not filtered by ACLs, because any caller may execute a query. The endpoint
+        // decides who may read a query's definition. Memory limits treat queries as application
+        // data, because any application with session:write can create nameless queries.
         return List.of(
                 TableSpec.filtered(
                         QueryTable.QUERIES,

@@ -32,9 +32,10 @@ final class JraftOptions {
 
     /**
      * The maximum number of pipelined AppendEntries requests per peer, not counting the one being
-     * sent. Each request holds at most 512 KiB, unless a single command is larger. While the limit
-     * is reached, new commands are batched into one request, which needs only one fsync and one
-     * response. A higher limit would therefore add overhead without reducing latency.
+     * sent. JRaft stops adding commands to a request once it holds 512 KiB. While the maximum
+     * number of requests is in flight, new commands are batched into one request, which needs only
+     * one fsync and one response. A higher limit would therefore add overhead without reducing
+     * latency.
      */
     private static final int MAX_INFLIGHT_MESSAGES = 2;
 

@@ -229,9 +229,9 @@ final class RaftConnections implements AutoCloseable {
 
     /**
      * Returns the feature level of this server or of a peer, or empty if the peer is not connected.
-     * A peer's level is taken from the connection that carries its log entries. A peer that
-     * restarts with a different level therefore cannot acknowledge an entry before that level is
-     * known.
+     * A peer's level comes from the handshake of the connection that carries its log entries. If a
+     * peer restarts with a different level, this server therefore learns the new level before the
+     * peer can acknowledge an entry.
      */
     OptionalInt featureLevel(String raftId) {
         if (raftId.equals(self)) {
@@ -431,8 +431,9 @@ final class RaftConnections implements AutoCloseable {
             if (isHeartbeat(message)
                     && entryWorker.getQueue().isEmpty()
                     && entryWorker.getActiveCount() == 0) {
-                handling.run(); // Running inline is safe: no entries are queued, and a heartbeat
-                // does no disk I/O.
+                handling
+                        .run(); // A heartbeat can run inline: it overtakes no queued entries and
+                                // writes none.
                 return;
             }
             try {
@@ -472,8 +473,9 @@ final class RaftConnections implements AutoCloseable {
 
     /**
      * An AppendEntries processor that sends each response as soon as it is ready. JRaft's default
-     * processor sends responses in request order. There, one request that fails without a response
-     * blocks all later responses until several requests have timed out on the leader.
+     * processor sends responses in request order instead. With that processor, a request that fails
+     * without a response holds back all later responses until several requests have timed out on
+     * the leader.
      */
     private static final class EntriesProcessor extends NodeRequestProcessor<AppendEntriesRequest> {
         EntriesProcessor(Executor executor) {

@@ -27,7 +27,7 @@ import registry.server.state.StateWatches;
 
 /**
  * The read path of a server, which implements consistency modes, blocking queries and response
- * caching for all features. Each read runs on the calling thread as follows:
+ * caching for all features. A read blocks the calling thread and proceeds as follows:
  *
  * <ol>
  *   <li>The feature validates the request and returns a {@link ReadPlan}: the paths to watch, and
@@ -35,11 +35,10 @@ import registry.server.state.StateWatches;
  *   <li>A consistent read waits until a quorum has confirmed that this server is the leader.
  *   <li>A blocking query (one with {@code ?index}) registers its thread with {@link StateWatches}
  *       and only then computes the index, so that no change is missed. While that index is not
- *       above the client's, the thread parks. A commit that touches a watched path wakes it, and it
- *       repeats this step.
- *   <li>The wait also ends when the wait time elapses, the caller's ACL rules change, or this
- *       server can no longer serve the request, in which case the read fails with {@code
- *       NO_LEADER}.
+ *       above the client's, the thread parks. A commit that touches a watched path wakes the
+ *       thread, which then repeats this step.
+ *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. If this
+ *       server can no longer serve the request, the read fails with {@code NO_LEADER}.
  *   <li>The response is built from the current state, filtered by ACLs. {@link ResponseCache}
  *       shares it among identical requests with the same ACL rules, so a change that wakes
  *       thousands of queries is not serialized for each of them. Large responses are streamed
@@ -47,7 +46,7 @@ import registry.server.state.StateWatches;
  * </ol>
  *
  * <p>This class is thread-safe. Thousands of queries may block concurrently, so callers should use
- * virtual threads.
+ * virtual threads. {@code ReadThrottle} moves expensive work to a platform thread.
  */
 public final class BlockingQueries implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BlockingQueries.class);
@@ -188,8 +187,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Returns whether the request has no filter and its most recently cached response was small.
-     * That response may be out of date.
+     * Returns whether the response is expected to be small. This is the case if the request has no
+     * filter and the last response cached for it was small, even if that response is out of date.
      */
     private boolean wasSmall(ServerRequest request, Authorizer caller) {
         return !hasFilter(request) && cache.isSmall(request, caller.rules());
@@ -226,8 +225,8 @@ public final class BlockingQueries implements AutoCloseable {
             }
             if (request.consistency() != Consistency.STALE
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
-                // No server in this cluster reports an index above the leader's, so the client's
-                // index comes from a previous cluster.
+                // The client's index is above the leader's, so it must come from a previous
+                // cluster. Shorten the wait, so that the client soon receives a valid index.
                 deadlineNanos =
                         Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }

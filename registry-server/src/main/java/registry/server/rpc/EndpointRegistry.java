@@ -102,7 +102,8 @@ public final class EndpointRegistry {
         RequestLimits.checkEnvelope(request);
         Binding<?> binding = binding(request);
         RpcRoute route = request.route();
-        // An agent generates the bodies of internal routes. The RPC frame size limits them.
+        // The body size limit applies only to public routes. Agents generate the bodies of
+        // internal routes, and the RPC frame size already limits those bodies.
         if (route.isPublic() && request.body().length > limits.maxBodyBytes(route.flags())) {
             throw limits.bodyTooLarge(route.flags(), request.body().length);
         }

@@ -291,9 +291,9 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);
         }
-        // A request that does not wait for a leader may have been relayed by a server that has
-        // lost the leader. If this server knows no leader either, it handles the request locally
-        // to avoid a forwarding loop.
+        // A request with no leader wait may have been relayed by a server that has lost the
+        // leader. If this server knows no leader either, handle the request locally to avoid a
+        // forwarding loop.
         return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);

@@ -9,7 +9,8 @@ public interface Proposer {
      * Blocks until the command is durable on a quorum and has been applied on this server.
      *
      * @return the result of {@link Op#apply}
-     * @throws registry.api.ApiException if the command was rejected or could not be proposed
+     * @throws registry.api.ApiException if the command was rejected or could not be proposed. If
+     *     the kind is {@code UNKNOWN}, the command may or may not have been applied.
      */
     <R> R propose(Op<R> op);
 

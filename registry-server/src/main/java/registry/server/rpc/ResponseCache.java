@@ -26,8 +26,8 @@ public final class ResponseCache {
     private static final int MAX_SMALL_BYTES = 64 << 10;
 
     /**
-     * The placeholder for the body of a large response. Caching the real body would retain the
-     * state that it reads.
+     * The placeholder that is cached instead of the body of a large response. The real body is
+     * generated from a state, so caching it would keep that state in memory.
      */
     private static final StreamingBody LARGE_BODY_PLACEHOLDER =
             out -> {

@@ -182,7 +182,8 @@ public final class RpcServer implements PeerConnection.Handler {
                 WRITE_THREADS,
                 () -> {
                     try {
-                        // The caller may have disconnected while this process was paused.
+                        // Skip the write if the caller has disconnected in the meantime, for
+                        // example during a long pause of this process.
                         if (request.connection().isOpen()) {
                             request.reply(
                                     encodeResult(

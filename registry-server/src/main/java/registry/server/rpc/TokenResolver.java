@@ -8,8 +8,9 @@ import registry.server.state.State;
 public interface TokenResolver {
     /**
      * The index scope of tokens, policies and roles. Its index advances and its watchers wake
-     * whenever the result of {@link #resolve} may have changed. This guarantee does not cover the
-     * node tokens that agents generate for themselves.
+     * whenever the result of {@link #resolve} may have changed. There are two exceptions. When a
+     * token expires, the index advances only once the leader has deleted the token. The guarantee
+     * also does not cover the node tokens that agents generate for themselves.
      */
     String SCOPE = "acl";
 

@@ -91,7 +91,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         long graceMillis = ttl(session.ttl()).toMillis() * GRACE_TTLS;
         var create = new SessionOp.Create(session, graceMillis);
         String id = timers.renewing(session.id(), () -> proposer.propose(create));
-        // A retried request returns the session of its first attempt, which has a different ID.
+        // If this request is a retry, the result is the ID of the session that the first attempt
+        // created, not session.id(). Restart the timer of that session too.
         return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
     }
 
@@ -181,9 +182,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Proposes a command, or evaluates it locally if the caller has no {@code session:write}
-     * permission at all. Such a caller passes the ACL check only if the session does not exist, and
-     * must not be able to append to the Raft log.
+     * Proposes a command. If the caller has no {@code session:write} permission on any node,
+     * evaluates the command locally instead, because such a caller must not be able to append to
+     * the Raft log. Such a caller gets this far only if the session does not exist, so the command
+     * changes nothing.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();

@@ -15,7 +15,10 @@ import registry.rpc.ServerClient;
 public final class RestoreUploader {
     private static final Logger log = LoggerFactory.getLogger(RestoreUploader.class);
 
-    /** The chunk size. Base64 encoding adds a third, which keeps a log entry below 1 MB. */
+    /**
+     * The chunk size. A log entry stays below 1 MB even after Base64 encoding has added a third to
+     * this size.
+     */
     private static final int CHUNK_BYTES = 512 << 10;
 
     private final ServerClient servers;

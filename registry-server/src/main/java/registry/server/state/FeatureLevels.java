@@ -56,7 +56,10 @@ public final class FeatureLevels {
         };
     }
 
-    /** Returns the highest level among the non-empty tables and the rows of a state. */
+    /**
+     * Returns the highest feature level that the data in a state needs. Both the level of each
+     * non-empty table and the levels of its rows count.
+     */
     public static int usedByRows(StateView state) {
         int level = BASE;
         for (var table : state.tables().entrySet()) {

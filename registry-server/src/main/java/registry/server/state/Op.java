@@ -9,7 +9,7 @@ package registry.server.state;
 public interface Op<R> {
     /**
      * Applies this command. The outcome must be the same on every server, so an implementation uses
-     * no random numbers and no clock other than {@link Tx#time()}.
+     * no random numbers and takes the time only from {@link Tx#time()} or {@code Tx.wallClock()}.
      *
      * @throws registry.api.ApiException to reject the command, which discards its changes
      */

@@ -44,8 +44,8 @@ public final class StateCodec {
         out.writeLong(state.base());
         out.writeLong(state.index());
         out.writeLong(state.time());
-        // Empty tables are omitted, so that older builds can read the snapshot as long as newer
-        // tables have no rows.
+        // Empty tables are omitted, so that an unused new table does not prevent an older build
+        // from reading the snapshot.
         List<TableDef<?>> used =
                 tables.stream().filter(def -> !state.table(def).rows().isEmpty()).toList();
         out.writeInt(used.size());

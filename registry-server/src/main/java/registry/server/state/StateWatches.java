@@ -30,7 +30,8 @@ public final class StateWatches {
      * Creates an empty registry.
      *
      * @param wake wakes a set of waiters that has been removed from the registry, and takes
-     *     ownership of the set. It is called on the state machine thread and must not block.
+     *     ownership of the set. It must not block, because it usually runs on the state machine
+     *     thread. It also runs on any thread that calls {@code wakeAll}.
      */
     public StateWatches(Consumer<Set<Thread>> wake) {
         this.wake = wake;

@@ -119,9 +119,10 @@ public final class Table<R> {
     }
 
     /**
-     * Returns a lazy view of the rows whose primary key starts with {@code prefix}, so that
-     * concurrent readers of a large table need no copies. On a filtered table, {@code size} and
-     * {@code isEmpty} iterate over all these rows, and so detect hidden ones.
+     * Returns a lazy view of the rows whose primary key starts with {@code prefix}. The view copies
+     * no rows, which saves memory when many clients read a large table concurrently. On a filtered
+     * table, both {@code size} and {@code isEmpty} visit every row with the prefix, so the table
+     * records whether any of those rows is hidden.
      */
     public Collection<R> viewBelow(String prefix) {
         PSortedMap<String, R> from = prefix.isEmpty() ? rows : rows.tailMap(prefix, true);

@@ -163,7 +163,10 @@ public final class Tx implements StateView {
         }
     }
 
-    /** Estimates the memory of a row. Only KV values are large enough to be counted exactly. */
+    /**
+     * Estimates the memory of a row. Every row counts as a fixed size, and a KV pair also counts
+     * the length of its value.
+     */
     private static long bytesOf(@Nullable Object row) {
         return switch (row) {
             case null -> 0;

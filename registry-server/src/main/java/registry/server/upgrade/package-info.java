@@ -1,4 +1,7 @@
-/** Feature levels: keeps commands out of the Raft log until all servers can apply them. */
+/**
+ * The enforcement of feature levels, which keeps a command out of the Raft log until all servers
+ * can apply it.
+ */
 @NullMarked
 package registry.server.upgrade;
 

@@ -27,7 +27,7 @@ public final class HclFuzzer {
         try {
             Json.write(HclParser.parse(text));
         } catch (HclParser.SyntaxException expected) {
-            // The text may still be a policy in JSON.
+            // The text is not valid HCL. Continue, because it may still be a policy in JSON.
         }
         try {
             CompiledPolicy.of(Rule.parse(text), false)

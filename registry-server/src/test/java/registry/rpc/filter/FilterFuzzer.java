@@ -37,7 +37,8 @@ public final class FilterFuzzer {
         try {
             var _ = Filter.of(text, ServiceEntry.class).test(ENTRY);
         } catch (ApiException expected) {
-            // The text may still be a regular expression.
+            // The text is not a valid filter. Continue, because it may still be a valid regular
+            // expression.
         }
         try {
             Pattern regex = BoundedRegex.compile(text);

@@ -64,7 +64,7 @@ public final class PeerConnectionFuzzer {
                     OutputStream.nullOutputStream());
             throw new AssertionError("the client accepted a server without the key");
         } catch (IOException expected) {
-            // The input may still be valid as a client's stream.
+            // The client rejected the input. Next, pass the same input to the server side.
         }
         try {
             PeerStream stream = PeerStream.accept(socket(input), null, keyring);
@@ -102,7 +102,8 @@ public final class PeerConnectionFuzzer {
                 connection
                         .call((byte) 1, ByteArrays.NONE, 1, 0)
                         .whenComplete((_, cause) -> failure.set(cause));
-        // The read loop ends with the input and closes the connection, which ends the write loop.
+        // Run the read loop first. It closes the connection at the end of the input, so the write
+        // loop then exits instead of blocking.
         loops.reversed().forEach(Runnable::run);
         if (failure.get() instanceof RuntimeException e) {
             throw e;

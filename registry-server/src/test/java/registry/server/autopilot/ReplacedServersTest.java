@@ -182,8 +182,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * The leader applies only the first change of each plan here. The quorum must survive even if
-     * the rest of a plan is discarded.
+     * In this test, the leader applies only the first change of each plan. The cluster must keep
+     * its quorum even though the remaining changes are discarded.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})

@@ -242,8 +242,9 @@ class VoterChangePlannerTest {
     }
 
     /**
-     * A new leader initially considers all voters responsive, including the previous Raft ID of a
-     * wiped server. The promotion must wait until that ID can be removed.
+     * A new leader initially considers all voters responsive. This includes the previous Raft ID of
+     * a server whose disk was wiped. The server must not be promoted under its new Raft ID until
+     * the previous one can be removed.
      */
     @Test
     void doesNotPromoteWipedServerWhilePreviousRaftIdIsVoter() {

@@ -84,7 +84,10 @@ class DedupTest {
         assertThat(applied()).isEqualTo(4);
     }
 
-    /** The window is limited because every server stores the result of each pending write. */
+    /**
+     * The number of pending writes per client is limited, because every server stores the result of
+     * each pending write.
+     */
     @Test
     void rejectsWriteBeyondWindow() {
         assertThat(apply(id(RequestId.WINDOW, 1), 0, new Add("a"))).isEqualTo("0");

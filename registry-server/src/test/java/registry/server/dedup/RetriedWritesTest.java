@@ -27,7 +27,10 @@ import registry.server.kv.KvEndpoint;
 import registry.server.session.SessionEndpoint;
 import registry.server.txn.TxnEndpoint;
 
-/** Sends a write to a server twice with the same request ID, in both orders of arrival. */
+/**
+ * Tests a write and its retry, which have the same request ID. The two attempts may reach the
+ * server in either order.
+ */
 class RetriedWritesTest {
     private static final RequestId FIRST = new RequestId("client", 1, 1);
     private static final RequestId RETRY = FIRST.asRetry();
@@ -79,7 +82,10 @@ class RetriedWritesTest {
                 == 200;
     }
 
-    /** Creates a token that may write all keys, but only after {@link #grantKeys}. */
+    /**
+     * Creates a token without permissions and returns it as JSON. {@link #grantKeys} lets the token
+     * write all keys.
+     */
     private String createToken() {
         return asRoot(() -> test.write("PUT /v1/acl/token", "", Map.of())).toString();
     }

@@ -63,8 +63,8 @@ final class SampleValues {
             throw new IllegalArgumentException("add a sample value for " + type.getName());
         }
         Object[] values = new Object[components.length];
-        // Fields of later feature levels are not numbered, so adding one does not change the
-        // samples of earlier levels.
+        // Number only the fields that this feature level includes. Adding a field at a higher
+        // level then does not change the samples of lower levels.
         int number = 0;
         for (int i = 0; i < values.length; i++) {
             SinceLevel since = components[i].getAnnotation(SinceLevel.class);

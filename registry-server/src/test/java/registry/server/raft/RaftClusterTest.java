@@ -449,8 +449,9 @@ class RaftClusterTest {
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
             }
-            // A ready leader has applied all entries of earlier terms. Any number that is missing
-            // from its state is therefore safe to propose again.
+            // A ready leader has applied all entries of earlier terms. If its state lacks a
+            // number, the earlier proposal can no longer be committed, so proposing the number
+            // again cannot create a duplicate.
             target = leader();
             long[] written = target.stateMachine.numbers();
             missing =

@@ -143,8 +143,9 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * Runs the server side of the handshake, or returns a plaintext session if the peer does not
-     * start one. Returns null if the peer is only probing.
+     * Runs the server side of the encryption handshake and returns the session. If the peer does
+     * not start a handshake, returns a plaintext session. Returns null if the peer connected only
+     * to find out whether this node accepts plaintext.
      */
     private @Nullable Session acceptHandshake() throws IOException {
         InputStream in = buffered();

@@ -22,15 +22,15 @@ import registry.rpc.membership.MembershipView.ProbeResult;
 /**
  * A request on the gossip port that checks whether a particular node is running at an address.
  *
- * <p>The probe changes neither member table. A server that was restored from a production snapshot
- * can therefore probe production nodes without joining them.
+ * <p>A probe does not change the member table of the sender or of the receiver. A server that was
+ * restored from a production snapshot can therefore probe production nodes without joining them.
  *
- * <p>An indirect probe asks the receiver to probe the node and to return the result.
+ * <p>In an indirect probe, the receiver probes the node on the sender's behalf and returns the
+ * result.
  *
- * <pre>
- * client   gossip handshake, if it encrypts; "RGID", node ID, datacenter, cluster ID, indirect
- * server   "RGID", the name of the {@link ProbeResult}
- * </pre>
+ * <p>If the sender encrypts gossip, it first performs the gossip handshake. The request consists of
+ * the magic bytes "RGID", the node ID, the datacenter, the cluster ID and the indirect flag. The
+ * response consists of "RGID" and the name of the {@link ProbeResult}.
  */
 public final class IdentityProbe {
     private static final byte[] MAGIC = "RGID".getBytes(StandardCharsets.US_ASCII);

@@ -115,7 +115,10 @@ final class ForwardingHandler {
         return client == null ? "" : IpAddresses.shortest(client);
     }
 
-    /** Forwards a write or a leader query. */
+    /**
+     * Forwards a request that only the leader can serve: either a write, or a read of information
+     * that only the leader has.
+     */
     ApiResponse forward(RpcRoute route, ApiRequest request) throws InterruptedException {
         var forwarded = ServerRequest.of(route, request.rest(), paramsOf(route, request));
         ServerClient servers =

@@ -85,7 +85,10 @@ final class FairEndPoint extends SocketChannelEndPoint {
         return null;
     }
 
-    /** Queues a non-blocking task to run on the selector thread in this client's next turn. */
+    /**
+     * Queues a non-blocking task to run on the selector thread. The selector runs the queued tasks
+     * of different clients in round-robin order.
+     */
     void runOnSelector(Runnable task) {
         selectorQueue.add(client, () -> Invocable.invokeNonBlocking(task));
     }

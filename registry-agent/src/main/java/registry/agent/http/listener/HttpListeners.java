@@ -242,7 +242,8 @@ public final class HttpListeners implements AutoCloseable {
             } else if (connection.isRequestBufferEmpty()) {
                 connection.run();
             } else {
-                // A pipelined request must wait for its client's next turn.
+                // A pipelined request is already buffered. Queue it, so that other clients are
+                // served in between.
                 FairEndPoint.of(connection.getEndPoint()).runOnSelector(connection);
             }
         }

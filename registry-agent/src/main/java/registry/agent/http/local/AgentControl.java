@@ -18,8 +18,8 @@ public interface AgentControl {
     void reload();
 
     /**
-     * Leaves the cluster gracefully and blocks until the leave is complete. The process exits after
-     * the calling thread has ended, so the caller can still write a response.
+     * Leaves the cluster gracefully and blocks until the leave is complete. Shutdown then waits up
+     * to two seconds for the calling thread to end, so the caller can still write a response.
      */
     void leave();
 

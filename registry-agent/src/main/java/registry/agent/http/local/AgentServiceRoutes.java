@@ -93,7 +93,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     }
 
     /**
-     * Returns one service. With the {@code hash} parameter, blocks until the content hash differs.
+     * Returns one service. With the {@code hash} parameter, blocks until the content hash differs
+     * or the wait time elapses.
      */
     private ApiResponse service(ApiRequest request) {
         String id = request.rest();

@@ -66,7 +66,10 @@ record UnsupportedRoutes(boolean debug) {
                                 request.rest().substring(slash + 1)));
     }
 
-    /** Returns a thread dump for any requested profile, because the JVM has no Go profiles. */
+    /**
+     * Returns a thread dump for any requested profile, because the JVM has no Go profiles. Responds
+     * with status 401 unless {@code enable_debug} is set.
+     */
     private ApiResponse profile() {
         return debug ? ApiResponse.text(200, stacks()) : ApiResponse.text(401, ACL_DISABLED);
     }

@@ -247,9 +247,9 @@ public final class AclCache {
     }
 
     /**
-     * Returns whether a token has a permission, without blocking. If the token is not cached,
-     * returns false and loads the token in the background. {@code onResolved} runs once the token
-     * has been loaded successfully.
+     * Returns whether a token has a permission, without blocking. Always returns true while ACLs
+     * are disabled. If the token is not cached, returns false and loads the token in the
+     * background. {@code onResolved} runs once the token has been loaded successfully.
      */
     public boolean allows(String secret, Permission permission, Runnable onResolved) {
         if (!enabled) {

@@ -31,16 +31,16 @@ public final class RequiredPermission {
     }
 
     /**
-     * Requires read access to a resource. If the resource type has names, the permission is checked
-     * for this agent's node name.
+     * Requires read access to a resource. For a resource type whose ACL rules match by name, such
+     * as {@code agent} or {@code node}, the token needs access to this agent's node name.
      */
     public static RequiredPermission read(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.READ);
     }
 
     /**
-     * Requires write access to a resource. If the resource type has names, the permission is
-     * checked for this agent's node name.
+     * Requires write access to a resource. For a resource type whose ACL rules match by name, such
+     * as {@code agent} or {@code node}, the token needs access to this agent's node name.
      */
     public static RequiredPermission write(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.WRITE);

@@ -131,8 +131,8 @@ final class HealthEvaluator {
     private final Map<String, Finding> services = new TreeMap<>();
 
     /**
-     * The names of the affected services, by node. A service is affected if a node check causes the
-     * problem of one of its instances.
+     * The names of the services that each node's checks affect, by node. A service is affected if
+     * one of its instances is unhealthy because of a node check.
      */
     private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
 
@@ -364,8 +364,9 @@ final class HealthEvaluator {
                         : HealthMessages.failingRequests(name, health, failed);
         Instant since = problemStart(health, checksByInstance);
         int total = conditions.size();
-        // Suppress the service's problem if it is caused only by node checks. The problems
-        // reported for those nodes already mention the service.
+        // Suppress the service's problem if it is caused only by node checks, because the problems
+        // reported for those nodes already cover it. A service that is down, has failed over or
+        // has failing requests is always reported.
         boolean suppressed =
                 failed == null
                         && backups.isEmpty()
@@ -535,7 +536,8 @@ final class HealthEvaluator {
                         0,
                         0,
                         // Suppress this problem if the node is an unavailable server and no
-                        // service is affected. The servers' problem already reports it.
+                        // service is affected. In that case, serversProblem() already reports the
+                        // node.
                         affected.isEmpty() && servers.unavailable().containsKey(name),
                         List.of(cause)));
     }

@@ -262,8 +262,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             State state = store.current();
             unchangedPolls = state.index() == lastIndex ? unchangedPolls + 1 : 0;
             lastIndex = state.index();
-            // While the state is unchanged, only time-based problems can appear, so evaluate less
-            // often.
+            // Evaluate less often while the state is unchanged. New problems can then come only
+            // from outside the state, for example from gossip or from the passage of time.
             if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
                 HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
                 updateFirstSeen(summary, leaderSince == null ? null : now);

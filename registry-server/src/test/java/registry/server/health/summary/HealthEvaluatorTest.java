@@ -345,8 +345,9 @@ class HealthEvaluatorTest {
     }
 
     /**
-     * HAProxy keeps serving when registry-haproxy stops. It is therefore reported as down only if
-     * its host is unreachable or the last report said that it was not serving.
+     * HAProxy keeps serving when registry-haproxy stops. The summary therefore reports HAProxy as
+     * down in only two cases: the host is unreachable, or the last report said that HAProxy was not
+     * serving.
      */
     @ParameterizedTest
     @CsvSource(
