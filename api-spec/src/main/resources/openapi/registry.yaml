@@ -76,8 +76,8 @@ paths:
       summary: Register a node, service or check
       description: |-
         Writes a node and, optionally, a service instance and checks directly to the catalog in one atomic operation.
-        Use it for external services. On a node that runs an agent, use `PUT /v1/agent/service/register` instead,
-        because the agent removes its node's catalog entries that were not registered with it.
+        Use it for external services. On a node that runs an agent, use `PUT /v1/agent/service/register` instead.
+        An agent removes any service or check from its node's catalog entry unless it was registered through that agent.
 
         Required ACL: `node:write`; `service:write` to register a service or a service check.
       parameters:
@@ -649,7 +649,7 @@ paths:
         - name: node-checks
           in: query
           allowEmptyValue: true
-          description: With `service`, also returns the changes of the node checks on the nodes that run or ran the service.
+          description: With `service`, also returns changes to node checks. This covers every node that has, or previously had, an instance of the service.
           schema: {type: string}
         - name: elections
           in: query
@@ -3878,13 +3878,13 @@ components:
         ClaimMappings:
           type: object
           additionalProperties: {type: string}
-          description: Maps claim names or JSON pointers to the names that binding rules use as `value.NAME`.
+          description: Makes claims available to binding rules. Each key is a claim name or a JSON pointer. Each value is the NAME by which rules refer to the claim, as in `value.NAME`.
         ListClaimMappings:
           type: object
           additionalProperties: {type: string}
-          description: Maps claim names or JSON pointers to the names that selectors use as `list.NAME`.
-        ExpirationLeeway: {type: string, description: Lifetime of a JWT without `exp`. The default is `150s`.}
-        NotBeforeLeeway: {type: string, description: Lifetime of a JWT without `nbf` and `iat`. The default is `150s`.}
+          description: Makes list claims available to selectors. Each key is a claim name or a JSON pointer. Each value is the NAME by which selectors refer to the claim, as in `list.NAME`.
+        ExpirationLeeway: {type: string, description: 'If a JWT has no `exp` claim, it expires this long after the later of `iat` and `nbf`. The default is `150s`.'}
+        NotBeforeLeeway: {type: string, description: 'If a JWT has neither an `nbf` nor an `iat` claim, it becomes valid this long before `exp`. The default is `150s`.'}
         ClockSkewLeeway: {type: string, description: Tolerated clock difference. The default is `60s`. A negative value disables it.}
     AclBindingRule:
       type: object
@@ -4170,7 +4170,7 @@ components:
               type: boolean
               description: Whether to also exclude instances that have a check in the warning state.
             IgnoreCheckIDs: {type: [array, 'null'], items: {type: string}, description: IDs of checks to ignore.}
-            Near: {type: string, description: 'Node whose instances are listed first, or `_agent` or `_ip`.'}
+            Near: {type: string, description: "Name of the node whose instances are listed first. `_agent` selects the node of the agent that receives the request, and `_ip` selects the node that has the client's IP address."}
             Tags:
               type: [array, 'null']
               items: {type: string}
@@ -4408,7 +4408,7 @@ components:
             PassingInstances: {type: integer, description: Number of instances whose checks are all passing and not flapping.}
             Nodes: {type: integer, description: Number of nodes.}
             Servers: {type: integer, description: Number of Raft voters.}
-            HealthyServers: {type: integer, description: Number of voters that are not reported as a problem.}
+            HealthyServers: {type: integer, description: Number of voters for which the summary reports no problem.}
             FailureTolerance: {type: integer, description: Number of additional servers that can fail without a loss of quorum.}
         Problems:
           type: array
@@ -4425,7 +4425,7 @@ components:
               Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started.}
               Healthy: {type: integer, description: Number of healthy instances.}
               Instances: {type: integer, description: Total number of instances.}
-              Suppressed: {type: boolean, description: Whether another problem already covers this one.}
+              Suppressed: {type: boolean, description: 'Whether another problem already explains this one. For example, an unreachable node explains why a service on that node is degraded.'}
               Causes:
                 type: array
                 items:
@@ -4487,8 +4487,9 @@ components:
           type: integer
           format: int64
           description: |-
-            Raft index since which all checks of the instance and its node have been passing, or 0 if a check is not
-            passing. Returned only with `passing-index`. Not in Consul.
+            Raft index at which the instance last became healthy, meaning that all of its checks and its node's checks
+            were passing. The value is 0 while any of these checks is not passing.
+            Returned only with `passing-index`. Not in Consul.
     CatalogRegistration:
       type: object
       description: A node, and optionally a service instance and checks, to write to the catalog.
