@@ -91,6 +91,8 @@ public record HealthSummary(
      *     unreachable node explains why a service on that node is degraded.
      * @param causes at most {@link #MAX_CAUSES} checks. Checks that affect more instances come
      *     first, and warnings come last.
+     * @param services the services whose backends are affected by an HAProxy problem. The list is
+     *     empty if the problem affects HAProxy as a whole, and for other kinds of problems.
      */
     public record Finding(
             State state,
@@ -101,20 +103,45 @@ public record HealthSummary(
             int healthy,
             int instances,
             boolean suppressed,
-            List<Cause> causes) {
+            List<Cause> causes,
+            List<String> services) {
         public static final int MAX_CAUSES = 5;
 
         /** Returns a copy that uses {@code defaultSince} if the start time is unknown. */
         public Finding withDefaultSince(@Nullable Instant defaultSince) {
             Instant time = since == null ? defaultSince : since;
             return new Finding(
-                    state, kind, name, message, time, healthy, instances, suppressed, causes);
+                    state,
+                    kind,
+                    name,
+                    message,
+                    time,
+                    healthy,
+                    instances,
+                    suppressed,
+                    causes,
+                    services);
         }
 
         /** Returns a problem without instance counts or causes. */
         public static Finding of(
                 State state, Subject kind, String name, String message, @Nullable Instant since) {
-            return new Finding(state, kind, name, message, since, 0, 0, false, List.of());
+            return new Finding(
+                    state, kind, name, message, since, 0, 0, false, List.of(), List.of());
+        }
+
+        public Finding withServices(List<String> affected) {
+            return new Finding(
+                    state,
+                    kind,
+                    name,
+                    message,
+                    since,
+                    healthy,
+                    instances,
+                    suppressed,
+                    causes,
+                    affected);
         }
     }
 

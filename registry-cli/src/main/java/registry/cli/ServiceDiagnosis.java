@@ -134,11 +134,14 @@ record ServiceDiagnosis(
                         + formatter.change(serviceChanges.get(0));
     }
 
-    /** Returns whether a problem affects an HAProxy as a whole or mentions this service. */
+    /** Returns whether a problem affects an HAProxy as a whole or a backend of this service. */
     private boolean isRelevantHaproxyProblem(JsonNode problem) {
-        String message = problem.path("Message").asText();
+        JsonNode affected = problem.path("Services");
         return problem.path("Kind").asText().equals("haproxy")
-                && (message.contains(service) || !message.matches(".* (instance of|catalog:) .*"));
+                && (affected.isEmpty()
+                        || affected.valueStream()
+                                .map(JsonNode::asText)
+                                .anyMatch(service::equalsIgnoreCase));
     }
 
     /**

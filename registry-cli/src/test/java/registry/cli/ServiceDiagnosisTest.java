@@ -10,6 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 
 /** Tests the output of {@code registry why}. */
@@ -151,17 +153,36 @@ class ServiceDiagnosisTest {
     void showsOnlyHaproxyProblemsOfTheService() {
         String web = "{\"Kind\":\"service\",\"Name\":\"web\",\"Message\":\"web is healthy\"}";
         String other =
-                "{\"Kind\":\"haproxy\",\"Message\":\"HAProxy on lb1 has no available instance of db\"},";
+                "{\"Kind\":\"haproxy\",\"Services\":[\"db\"],\"Message\":\"HAProxy on lb1 has no available instance of db\"},";
         assertThat(why(summary(other + web), list())).containsExactly("web is healthy");
         String down =
                 """
                 {"server":"n2/web-2","address":"10.0.0.2:80","state":"down","reason":"can't connect"}\
                 """;
-        assertThat(why(summary(other.replace(" db", " web") + web), list(), haproxy(down)))
+        assertThat(why(summary(other.replace("db", "web") + web), list(), haproxy(down)))
                 .startsWith("HAProxy on lb1 has no available instance of web", "web is healthy")
                 .last()
                 .asString()
                 .endsWith("n2/web-2 at 10.0.0.2:80 is down in HAProxy: can't connect");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    HAProxy on web1 has no available instance of db | "db" | false
+                    HAProxy on lb1 has no available instance of webhooks | "webhooks" | false
+                    HAProxy on lb1 has no available instance of WEB | "WEB" | true
+                    HAProxy on lb1 has no available instance of a, b, c, d and 2 more | "a","b","c","d","e","web" | true
+                    HAProxy on lb1 has a problem: cannot read the catalog: timeout | '' | true
+                    """)
+    void selectsHaproxyProblemsByAffectedServices(String message, String services, boolean shown) {
+        String problem =
+                "{\"Kind\":\"haproxy\",\"Message\":\"%s\",\"Services\":[%s]}"
+                        .formatted(message, services);
+
+        assertThat(why(summary(problem), list()).contains(message)).isEqualTo(shown);
     }
 
     @Test

@@ -131,6 +131,12 @@ record HaproxyReport(
         return Optional.of(Finding.of(state, Subject.HAPROXY, node, message, since));
     }
 
+    private Optional<Finding> backendProblem(
+            State state, Fault type, List<Backend> backends, List<String> details) {
+        List<String> affected = backends.stream().map(Backend::service).distinct().toList();
+        return problemOf(state, type, details, null).map(found -> found.withServices(affected));
+    }
+
     /**
      * Returns the most important problem in a current report, if there is one.
      *
@@ -138,8 +144,9 @@ record HaproxyReport(
      */
     Optional<Finding> findProblem(Map<String, Finding> serviceHealth, Instant now) {
         State unavailableState = State.DEGRADED;
-        List<String> unavailable = new ArrayList<>();
-        List<String> differing = new ArrayList<>();
+        List<Backend> unavailable = new ArrayList<>();
+        List<String> unavailableDetails = new ArrayList<>();
+        List<Backend> differing = new ArrayList<>();
         for (Backend backend : services) {
             boolean isLocal = backend.datacenter().isEmpty();
             Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
@@ -148,14 +155,15 @@ record HaproxyReport(
                 // is serving it.
             }
             if (backend.up() == 0 && !backend.stale()) {
-                unavailable.add(
+                unavailable.add(backend);
+                unavailableDetails.add(
                         HealthMessages.unavailableBackend(backend, service != null || !isLocal));
                 if (service != null
                         || backend.failedPercent() >= HealthEvaluator.DOWN_FAILURE_PERCENT) {
                     unavailableState = State.DOWN;
                 }
             } else if (backend.stale() || !backend.differences().isEmpty()) {
-                differing.add(HealthMessages.backendName(backend));
+                differing.add(backend);
             }
         }
         Map<String, Instant> expired = new LinkedHashMap<>(expiringCertificates);
@@ -165,11 +173,13 @@ record HaproxyReport(
         } else if (!expired.isEmpty()) {
             return problemOf(State.DOWN, Fault.CERTIFICATE_EXPIRED, expired.keySet(), null);
         } else if (!unavailable.isEmpty()) {
-            return problemOf(unavailableState, Fault.NO_INSTANCE, unavailable, null);
+            return backendProblem(
+                    unavailableState, Fault.NO_INSTANCE, unavailable, unavailableDetails);
         } else if (problem != null) {
             return reportedProblem();
         } else if (!differing.isEmpty()) {
-            return problemOf(State.DEGRADED, Fault.BACKENDS_DIFFER, differing, null);
+            List<String> names = differing.stream().map(HealthMessages::backendName).toList();
+            return backendProblem(State.DEGRADED, Fault.BACKENDS_DIFFER, differing, names);
         } else if (!expiringCertificates.isEmpty()) {
             return problemOf(
                     State.DEGRADED,

@@ -14,6 +14,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -135,6 +136,9 @@ final class HealthEvaluator {
      * one of its instances is unhealthy because of a node check.
      */
     private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
+
+    /** Created on first use, because it is not needed while all services are healthy. */
+    private @Nullable FailureHistory failureHistory;
 
     /**
      * Creates an evaluator and evaluates each service.
@@ -266,7 +270,8 @@ final class HealthEvaluator {
                                 .toList();
         HealthSummary.State health = servers.hasLeader() ? DEGRADED : DOWN;
         String message = HealthMessages.servers(servers);
-        return new Finding(health, Subject.SERVERS, "", message, since, 0, 0, false, causes);
+        return new Finding(
+                health, Subject.SERVERS, "", message, since, 0, 0, false, causes, List.of());
     }
 
     /**
@@ -330,12 +335,12 @@ final class HealthEvaluator {
         String name = instances.iterator().next().service().service();
         Map<HealthCheck, List<String>> causes = new HashMap<>();
         List<CheckSeverity> conditions = new ArrayList<>();
-        List<List<HealthCheck>> checksByInstance = new ArrayList<>();
+        Map<Instance, List<HealthCheck>> checksByInstance = new IdentityHashMap<>();
         for (Instance instance : instances) {
             // Node checks come first so that they win a tie: they often cause the other failures.
             var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
             checks.addAll(CatalogTable.instanceChecks(state, instance));
-            checksByInstance.add(checks);
+            checksByInstance.put(instance, checks);
             HealthCheck worst = worstCheck(checks);
             conditions.add(worst == null ? CheckSeverity.NONE : condition(worst));
             if (worst != null) {
@@ -382,7 +387,8 @@ final class HealthEvaluator {
                 healthy,
                 total,
                 suppressed,
-                topCauses(causes));
+                topCauses(causes),
+                List.of());
     }
 
     /**
@@ -406,26 +412,42 @@ final class HealthEvaluator {
     /**
      * Returns when a service's problem started, or null if that is unknown. For a service that is
      * down, this is when its last instance became unusable. Otherwise it is when its first instance
-     * became unhealthy. Further failures of the same instances do not change the result.
+     * became unhealthy. Further failures of the same instances do not change the result, and
+     * neither does the recovery of a check while another check of its instance keeps failing.
      */
     private @Nullable Instant problemStart(
-            HealthSummary.State health, List<List<HealthCheck>> checksByInstance) {
-        CheckSeverity tolerated = health == DOWN ? CheckSeverity.FLAPPING : CheckSeverity.NONE;
+            HealthSummary.State health, Map<Instance, List<HealthCheck>> checksByInstance) {
         Stream<Instant> failures =
-                checksByInstance.stream()
-                        .flatMap(checks -> firstFailure(checks, tolerated).stream());
+                checksByInstance.entrySet().stream()
+                        .flatMap(each ->
+                                firstFailure(each.getKey(), each.getValue(), health).stream());
         return (health == DOWN
                         ? failures.max(Instant::compareTo)
                         : failures.min(Instant::compareTo))
                 .orElse(null);
     }
 
-    private Optional<Instant> firstFailure(List<HealthCheck> checks, CheckSeverity tolerated) {
+    private Optional<Instant> firstFailure(
+            Instance instance, List<HealthCheck> checks, HealthSummary.State health) {
+        CheckSeverity tolerated = health == DOWN ? CheckSeverity.FLAPPING : CheckSeverity.NONE;
+        Set<String> failingStatuses =
+                health == DOWN
+                        ? Set.of(HealthCheck.CRITICAL)
+                        : Set.of(HealthCheck.CRITICAL, HealthCheck.WARNING);
         return checks.stream()
                 .filter(check -> condition(check).isWorseThan(tolerated))
                 .map(HealthCheck::since)
                 .filter(Objects::nonNull)
-                .min(Instant::compareTo);
+                .min(Instant::compareTo)
+                .map(since -> failureHistory().firstFailure(instance, since, failingStatuses));
+    }
+
+    private FailureHistory failureHistory() {
+        if (failureHistory == null) {
+            failureHistory =
+                    new FailureHistory(state.table(HealthHistoryTable.CHANGES).rows().values());
+        }
+        return failureHistory;
     }
 
     private static HealthSummary.State serviceState(List<CheckSeverity> instances) {
@@ -539,6 +561,7 @@ final class HealthEvaluator {
                         // service is affected. In that case, serversProblem() already reports the
                         // node.
                         affected.isEmpty() && servers.unavailable().containsKey(name),
-                        List.of(cause)));
+                        List.of(cause),
+                        List.of()));
     }
 }

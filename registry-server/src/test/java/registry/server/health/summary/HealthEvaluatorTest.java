@@ -93,6 +93,57 @@ class HealthEvaluatorTest {
         assertThat(serviceProblem().causes().getFirst().checkId()).isEqualTo("serfHealth");
     }
 
+    /**
+     * Each row lists the status changes of an instance's check ({@code web}) and of its node's
+     * check ({@code node}). The first change is at 10:00, and the others follow hourly.
+     */
+    @ParameterizedTest
+    @CsvSource({
+        "web=critical node=critical web=passing, 10",
+        "node=critical web=critical node=passing, 10",
+        "web=critical node=critical web=passing web=critical node=passing, 10",
+        "web=critical web=passing node=critical, 12",
+        "web=warning node=critical web=passing, 11",
+        "web=critical web=warning, 10",
+    })
+    void problemStartsWithFirstOfOverlappingFailures(String changes, int startHour) {
+        int hour = 10;
+        for (String change : changes.split(" ")) {
+            String[] checkAndStatus = change.split("=");
+            String service = checkAndStatus[0].equals("web") ? "web" : "";
+            registerCheck(
+                    "a", service, checkAndStatus[1], "2026-01-02T%d:00:00Z".formatted(hour++));
+        }
+
+        assertThat(serviceProblem().since()).isEqualTo("2026-01-02T%d:00:00Z".formatted(startHour));
+    }
+
+    @Test
+    void keepsStartOfOutageWhenEarliestFailingCheckIsRemoved() {
+        registerCheck("a", "web", "critical", "2020-01-02T10:00:00Z");
+        registerCheck("a", "", "critical", "2020-01-02T11:00:00Z");
+
+        test.deregister("{\"Node\": \"a\", \"CheckID\": \"check:web\"}");
+
+        assertThat(serviceProblem().since()).isEqualTo("2020-01-02T10:00:00Z");
+    }
+
+    @Test
+    void outageDoesNotIncludeFailureOfDeregisteredInstanceWithSameId() {
+        registerCheck("a", "web", "critical", "2026-01-02T10:00:00Z");
+        test.deregister("{\"Node\": \"a\", \"ServiceID\": \"web\"}");
+        // The history does not record a new check that has no output.
+        test.registerAsAgent(
+                """
+                {"Node": "a", "Address": "x", "Service": {"Service": "web"}, "Checks": [
+                  {"CheckID": "check:web", "Name": "check", "ServiceID": "web", "Since": "2026-01-02T11:00:00Z"}]}
+                """);
+        registerCheck("a", "", "critical", "2026-01-02T11:00:00Z");
+        registerCheck("a", "web", "passing", "2026-01-02T12:00:00Z");
+
+        assertThat(serviceProblem().since()).isEqualTo("2026-01-02T11:00:00Z");
+    }
+
     @Test
     void countsInstancesAndNodes() {
         register("web@a=passing web@b=critical db@b=passing consul@c=passing");
@@ -128,7 +179,7 @@ class HealthEvaluatorTest {
         test.registerAsAgent(
                 """
                 {"Node": "%s", "Address": "x", "Service": %s, "Checks": [
-                  {"CheckID": "%s", "Name": "check", "ServiceID": "%s", "Status": "%s", "Since": "%s"}]}
+                  {"CheckID": "%s", "Name": "check", "ServiceID": "%s", "Status": "%s", "Since": "%s", "Output": "output"}]}
                 """
                         .formatted(node, instance, checkId, service, status, since));
     }
@@ -269,11 +320,13 @@ class HealthEvaluatorTest {
         assertThat(headlineAfterReport("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
         assertThat(headlineAfterReport("\"problem\":\"HAProxy does not answer\",", ""))
                 .isEqualTo("HAProxy on lb has a problem: HAProxy does not answer");
+        assertThat(summary().problems().getFirst().services()).isEmpty();
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
         headlineAfterReport("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
         assertThat(headlineAfterReport("", row.formatted(0, "{}")))
                 .isEqualTo("HAProxy on lb has no available instance of web");
+        assertThat(summary().problems().getFirst().services()).containsExactly("web");
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
         String down = "{\"server\":\"a/web\",\"state\":\"down\",\"reason\":\"can't connect\"}";
         assertThat(headlineAfterReport("", row.formatted(0, down)))
@@ -285,6 +338,7 @@ class HealthEvaluatorTest {
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
         assertThat(headlineAfterReport("", row.formatted(1, "{}")))
                 .isEqualTo("HAProxy on lb has backends that differ from the catalog: web");
+        assertThat(summary().problems().getFirst().services()).containsExactly("web");
         String failing =
                 "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failingServers\":[%s]}";
         assertThat(headlineAfterReport("", failing.formatted(40, ""))).isEqualTo("web is degraded");

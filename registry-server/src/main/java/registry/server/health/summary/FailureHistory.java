@@ -1,0 +1,84 @@
+package registry.server.health.summary;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import registry.api.HealthChange;
+import registry.api.HealthCheck;
+import registry.server.catalog.Instance;
+import registry.server.state.Keys;
+
+/**
+ * The past periods in which checks were not passing, derived from the health history. A check knows
+ * only when it entered its current status. These periods show whether an instance was already
+ * failing before that time, because of a check that has since recovered or been removed.
+ *
+ * <p>A period is known only if the history contains both its start and its end.
+ */
+final class FailureHistory {
+    private record Period(String status, Instant start, Instant end) {}
+
+    /** The periods of the checks of each instance and each node, by {@link #ownerKey}. */
+    private final Map<String, List<Period>> periods = new HashMap<>();
+
+    /** Derives the periods from {@code changes}, which must be ordered from oldest to newest. */
+    FailureHistory(Collection<HealthChange> changes) {
+        Map<String, Map<String, HealthChange>> lastChangesByOwner = new HashMap<>();
+        for (HealthChange change : changes) {
+            String owner = ownerKey(change.node(), change.serviceId());
+            if (removesInstanceOrNode(change)) {
+                // The checks are removed too, but the history has no entries for that.
+                lastChangesByOwner.remove(owner);
+            } else if (!change.checkId().isEmpty()) {
+                HealthChange previous =
+                        lastChangesByOwner
+                                .computeIfAbsent(owner, _ -> new HashMap<>())
+                                .put(Keys.fold(change.checkId()), change);
+                if (previous != null
+                        && previous.to().equals(change.from())
+                        && !previous.to().equals(HealthCheck.PASSING)) {
+                    periods.computeIfAbsent(owner, _ -> new ArrayList<>())
+                            .add(new Period(previous.to(), previous.time(), change.time()));
+                }
+            }
+        }
+    }
+
+    /**
+     * Returns the time since which an instance has been failing without interruption.
+     *
+     * @param failingSince when the earliest of the instance's current failures started
+     * @param statuses the check statuses that count as a failure
+     */
+    Instant firstFailure(Instance instance, Instant failingSince, Set<String> statuses) {
+        List<Period> latestFirst =
+                Stream.of(ownerKey(instance.node(), instance.id()), ownerKey(instance.node(), ""))
+                        .flatMap(owner -> periods.getOrDefault(owner, List.of()).stream())
+                        .filter(period -> statuses.contains(period.status()))
+                        .sorted(Comparator.comparing(Period::end).reversed())
+                        .toList();
+        Instant start = failingSince;
+        for (Period period : latestFirst) {
+            if (period.start().isBefore(start) && !period.end().isBefore(start)) {
+                start = period.start();
+            }
+        }
+        return start;
+    }
+
+    private static boolean removesInstanceOrNode(HealthChange change) {
+        return change.to().isEmpty()
+                && (change.checkId().isEmpty() || change.checkId().equals(HealthCheck.SERF_HEALTH));
+    }
+
+    /** Returns the key of an instance, or of the node if {@code serviceId} is empty. */
+    private static String ownerKey(String node, String serviceId) {
+        return Keys.join(Keys.fold(node), Keys.fold(serviceId));
+    }
+}
