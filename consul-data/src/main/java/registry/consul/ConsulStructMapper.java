@@ -4,6 +4,8 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.stream.Stream;
 import registry.api.CatalogRegistration;
 import registry.api.KvPair;
 import registry.api.Session;
@@ -49,11 +51,16 @@ final class ConsulStructMapper {
 
     /**
      * Converts a session. Before Consul 1.7, its checks were in {@code Checks} instead of {@code
-     * NodeChecks}.
+     * NodeChecks}. Later versions can use both fields.
      */
     static Session session(JsonNode row) throws JsonProcessingException {
-        if (row.path("NodeChecks").isEmpty() && !row.path("Checks").isEmpty()) {
-            ((ObjectNode) row).set("NodeChecks", row.path("Checks"));
+        if (!row.path("Checks").isEmpty()) {
+            List<JsonNode> checks =
+                    Stream.of("Checks", "NodeChecks")
+                            .flatMap(field -> row.path(field).valueStream())
+                            .distinct()
+                            .toList();
+            ((ObjectNode) row).putArray("NodeChecks").addAll(checks);
         }
         return record(row, Session.class);
     }

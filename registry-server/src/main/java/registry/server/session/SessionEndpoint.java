@@ -118,9 +118,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                         lockDelay(hasLockDelay, body.optional("LockDelay", Duration.class)),
                         behavior.isEmpty() ? Session.RELEASE : behavior,
                         body.text("TTL"),
-                        legacyChecks.isEmpty() || nodeChecks.equals(DEFAULT_CHECKS)
-                                ? legacyChecks
-                                : nodeChecks,
+                        combineChecks(legacyChecks, nodeChecks),
                         hasServiceChecks ? serviceChecks : null,
                         0,
                         0);
@@ -134,6 +132,19 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
      */
     private static List<String> nodeChecks(RequestBodyDecoder body, String name) {
         return body.has(name) ? body.list(name, String.class) : DEFAULT_CHECKS;
+    }
+
+    /**
+     * Returns the node checks of a session, given its {@code Checks} and {@code NodeChecks}.
+     * Source: {@code fixupEmptySessionChecks} and {@code Session.CheckIDs} in Consul.
+     */
+    private static List<String> combineChecks(List<String> legacyChecks, List<String> nodeChecks) {
+        if (legacyChecks.isEmpty() || nodeChecks.isEmpty()) {
+            return List.of();
+        }
+        return legacyChecks.equals(DEFAULT_CHECKS)
+                ? nodeChecks
+                : Stream.concat(legacyChecks.stream(), nodeChecks.stream()).distinct().toList();
     }
 
     private static long lockDelay(boolean isSet, @Nullable Duration delay) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -14,10 +15,12 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
+import registry.api.json.Json;
 import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 
@@ -47,6 +50,45 @@ class SessionEndpointTest {
 
     private void advanceClock(Duration time) {
         test.nanos.addAndGet(time.toNanos());
+    }
+
+    /** An empty column omits the field, and {@code ''} stands for an empty list. */
+    @ParameterizedTest
+    @CsvSource({
+        // Checks, NodeChecks, the checks that the session depends on
+        ",,serfHealth",
+        ",c,c",
+        "c,d,c d",
+        "c,serfHealth,c serfHealth",
+        "c,,c serfHealth",
+        "serfHealth c,,serfHealth c",
+        "serfHealth,d,d",
+        "'',d,''",
+        "c,'',''",
+    })
+    void combinesChecksAndNodeChecksLikeConsul(String checks, String nodeChecks, String expected) {
+        test.register(
+                """
+                {"Node": "x", "Address": "10.0.0.1", "Checks": [
+                  {"Name": "serfHealth", "Status": "passing"}, {"Name": "d", "Status": "passing"}]}
+                """);
+        ObjectNode body = Json.mapper().createObjectNode().put("Node", "x");
+        if (checks != null) {
+            body.putPOJO("Checks", words(checks));
+        }
+        if (nodeChecks != null) {
+            body.putPOJO("NodeChecks", words(nodeChecks));
+        }
+
+        String id = test.write("PUT /v1/session/create", "", body).path("ID").asText();
+
+        Session[] created =
+                Json.read(test.get("GET /v1/session/info/", id).body(), Session[].class);
+        assertThat(created[0].nodeChecks()).isEqualTo(words(expected));
+    }
+
+    private static List<String> words(String text) {
+        return text.isEmpty() ? List.of() : List.of(text.split(" "));
     }
 
     @Test
