@@ -4119,7 +4119,12 @@ components:
           items: {type: string}
           description: |-
             IDs of node checks. The session is invalidated when one becomes critical. Defaults to `["serfHealth"]`.
-        Checks: {type: array, items: {type: string}, description: Older name of `NodeChecks`.}
+        Checks:
+          type: array
+          items: {type: string}
+          description: |-
+            Older field for node checks. Its IDs are added to `NodeChecks`, unless it contains only `serfHealth`. If either
+            field is an empty list, the session has no node checks.
         ServiceChecks:
           type: array
           items:
@@ -4426,6 +4431,12 @@ components:
               Healthy: {type: integer, description: Number of healthy instances.}
               Instances: {type: integer, description: Total number of instances.}
               Suppressed: {type: boolean, description: 'Whether another problem already explains this one. For example, an unreachable node explains why a service on that node is degraded.'}
+              Services:
+                type: array
+                items: {type: string}
+                description: |-
+                  Services whose backends are affected by an HAProxy problem. Empty if the problem affects HAProxy as a whole,
+                  and for other kinds of problems.
               Causes:
                 type: array
                 items:
