@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -231,8 +232,8 @@ public final class RpcCodec {
                         | (meta.filtered() ? FILTERED : 0)
                         | (response.content() == null ? 0 : CHUNKED);
         var strings = new ArrayList<String>();
-        if (response.contentType() != null) {
-            strings.add(response.contentType());
+        if (response.contentType() != null || !response.headers().isEmpty()) {
+            strings.add(Objects.requireNonNullElse(response.contentType(), ""));
             response.headers()
                     .forEach(header -> strings.addAll(List.of(header.name(), header.value())));
         }
@@ -271,7 +272,9 @@ public final class RpcCodec {
                     }
                     return new ApiResponse(
                             status,
-                            strings.isEmpty() ? null : strings.getFirst(),
+                            strings.isEmpty() || strings.getFirst().isEmpty()
+                                    ? null
+                                    : strings.getFirst(),
                             ByteArrays.readRemaining(in),
                             headers,
                             (flags & CHUNKED) == 0 ? null : chunks,

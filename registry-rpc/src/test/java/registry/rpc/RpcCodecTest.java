@@ -51,6 +51,14 @@ class RpcCodecTest {
     }
 
     @Test
+    void responseWithoutContentTypeKeepsItsHeaders() throws RpcCodec.MalformedFrameException {
+        ApiResponse response = ApiResponse.empty(503).with("Retry-After", "1");
+        assertThat(RpcCodec.decodeResponse(RpcCodec.encodeResponse(response), out -> {}))
+                .usingRecursiveComparison()
+                .isEqualTo(response);
+    }
+
+    @Test
     void rejectsTruncatedFrame() {
         byte[] frame = new RpcCodec.RpcRequest(false, 1, 2, null, READ).bytes();
         for (int length = 0; length < frame.length; length++) {
