@@ -117,4 +117,18 @@ class AgentCacheTest {
         await().until(() -> cache.find(withShortLivedToken) == null);
         assertThatThrownBy(() -> read(withShortLivedToken)).hasMessage("away");
     }
+
+    @Test
+    void retriesFailedTokenLookup() throws InterruptedException {
+        ServerRequest withExpiredToken = WEB.withToken("expired");
+        site.grant = "{\"ExpirationTime\": \"2020-01-01T00:00:00Z\"}";
+        ApiResponse response = site.call(withExpiredToken);
+        site.setUnreachable(true);
+        cache.put(client, site, withExpiredToken, response);
+        await().until(() -> !read(withExpiredToken).queryMeta().leader());
+
+        site.setUnreachable(false);
+
+        await().until(() -> cache.find(withExpiredToken) == null);
+    }
 }
