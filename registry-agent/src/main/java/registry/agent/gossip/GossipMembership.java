@@ -311,7 +311,8 @@ public final class GossipMembership implements Membership {
         if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
             schedule(
                     () -> {
-                        if (!nameConflict.hasMetOthers()) {
+                        // As in Consul, a node that is one of its own join addresses has joined.
+                        if (!nameConflict.hasMetOthers() && !seeds.includesSelf()) {
                             fatal.complete(
                                     "max join retry exhausted: no retry_join address responded; check the "
                                             + "addresses or increase retry_max");

@@ -105,7 +105,7 @@ final class NameConflictResolver {
     }
 
     synchronized boolean hasMetOthers() {
-        return metOthers;
+        return metOthers || receivedMembers;
     }
 
     synchronized boolean isAccepted() {
@@ -154,11 +154,6 @@ final class NameConflictResolver {
                 !expectsOthers || receivedMembers || now - since >= MEMBER_LIST_TIMEOUT_MILLIS;
         boolean disputed =
                 claims.isActive(now) || (reports.isActive(now) && !reports.hasTimedOut(now));
-        if (!doneWaiting || disputed) {
-            return false;
-        }
-
-        metOthers |= expectsOthers;
-        return true;
+        return doneWaiting && !disputed;
     }
 }

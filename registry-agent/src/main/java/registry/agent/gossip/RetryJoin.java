@@ -161,6 +161,17 @@ final class RetryJoin {
      * resolved. May block on DNS lookups.
      */
     Set<InetSocketAddress> addresses() {
+        Set<InetSocketAddress> resolved = resolveAll();
+        resolved.removeIf(isSelf);
+        return resolved;
+    }
+
+    /** Returns whether a join address resolves to this node. May block on DNS lookups. */
+    boolean includesSelf() {
+        return resolveAll().stream().anyMatch(isSelf);
+    }
+
+    private Set<InetSocketAddress> resolveAll() {
         Set<InetSocketAddress> resolved = new LinkedHashSet<>();
         for (String name : names()) {
             try {
@@ -172,7 +183,6 @@ final class RetryJoin {
                         name.contains("=") ? "(cloud auto-join parameters hidden)" : name);
             }
         }
-        resolved.removeIf(isSelf);
         return resolved;
     }
 

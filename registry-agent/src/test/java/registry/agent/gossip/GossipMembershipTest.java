@@ -18,11 +18,13 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -31,6 +33,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.TestConfigs;
 import registry.agent.gossip.Datagram.Kind;
 import registry.api.ApiException;
 import registry.api.Member;
@@ -49,6 +53,25 @@ class GossipMembershipTest {
             assertThat(self.tags()).containsEntry("role", "consul");
             assertThat(alone.members()).containsExactly(self);
         }
+    }
+
+    @Test
+    void failsAfterRetryMaxWhenNoJoinAddressResponds() throws Exception {
+        GossipConfig config = TestNode.config(node("n1", freePort(), freePort()));
+        AgentConfig.Gossip options = TestConfigs.with(config.options(), "retryMax", 2);
+        // The attempts must outlast the one second for which startup waits for other members.
+        options = TestConfigs.with(options, "retryInterval", Duration.ofSeconds(1));
+        var reason = new CompletableFuture<String>();
+
+        try (var alone = start(TestConfigs.with(config, "options", options))) {
+            alone.onFatal(reason::complete);
+            reason.get(20, TimeUnit.SECONDS);
+        } catch (IOException e) {
+            // On a slow host, the attempts can be exhausted before startup is complete.
+            reason.complete(e.getMessage());
+        }
+
+        assertThat(reason.join()).startsWith("max join retry exhausted");
     }
 
     @Test

@@ -39,6 +39,12 @@ class NameConflictResolverTest {
     }
 
     @Test
+    void hasNotMetOthersWhenNoSeedResponds() {
+        assertThat(canProceed()).isTrue();
+        assertThat(resolver.hasMetOthers()).isFalse();
+    }
+
+    @Test
     void givesUpWhenClaimsContinue() {
         assertThat(claims(8)).containsOnly(false);
         assertThat(canProceed()).isFalse();
@@ -86,6 +92,14 @@ class NameConflictResolverTest {
         assertThat(resolver.isAccepted()).isFalse();
         everyHalfSecond(12, () -> resolver.onNeighborsPresent(now));
         assertThat(resolver.isAccepted()).isTrue();
+    }
+
+    @Test
+    void givesUpWhenSeedsRespondLateAndNameIsTaken() {
+        assertThat(canProceed()).isTrue();
+        now += 60_000;
+        resolver.onNeighborsPresent(now);
+        assertThat(claims(9)).contains(true);
     }
 
     @Test

@@ -64,6 +64,13 @@ class RetryJoinTest {
     }
 
     @Test
+    void findsOwnAddressAmongJoinAddresses() {
+        names.put("servers.example", List.of("10.0.0.2", "10.0.0.1"));
+        assertThat(seeds("servers.example").includesSelf()).isTrue();
+        assertThat(seeds("10.0.0.2", "10.0.0.1:9301", "gone.example").includesSelf()).isFalse();
+    }
+
+    @Test
     void localAddressesDoNotCountAsOtherMembers() {
         assertThat(seeds("10.0.0.1", "10.0.0.1:8301").hasOthers()).isFalse();
         assertThat(seeds("10.0.0.1", "10.0.0.2").hasOthers()).isTrue();
