@@ -11,6 +11,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,6 +23,7 @@ import registry.agent.config.ServiceDefinitionParser;
 import registry.agent.local.LocalStore;
 import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
+import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
@@ -87,8 +89,8 @@ public final class ConsulMigration {
      * server becomes the leader.
      *
      * @param server the local server, or null on a client agent
-     * @throws IOException if the state of a single Consul server cannot be read. The agent must
-     *     then fail instead of starting with empty state.
+     * @throws IOException if the state of a single Consul server cannot be read, or if no leader is
+     *     elected in time. The agent must then fail instead of starting with empty state.
      */
     public void complete(AgentConfig config, LocalStore store, @Nullable Server server)
             throws IOException {
@@ -208,24 +210,41 @@ public final class ConsulMigration {
 
     /**
      * Waits for a leader and returns whether this server is the leader and the only peer. Returns
-     * false on timeout. Also returns false if the server has joined an existing cluster, because
-     * the import must not overwrite that cluster's state.
+     * false if the server has joined an existing cluster, because the import must not overwrite
+     * that cluster's state.
      */
-    private static boolean awaitSoleLeadership(AgentConfig config, Server server)
-            throws IOException {
+    private boolean awaitSoleLeadership(AgentConfig config, Server server) throws IOException {
         String localAddress =
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
-        long deadlineNanos = System.nanoTime() + LEADER_WAIT_TIMEOUT.toNanos();
+        awaitLeader(
+                () ->
+                        server.consensus().isReadyLeader()
+                                || !List.of("", localAddress).contains(server.leader()),
+                LEADER_WAIT_TIMEOUT);
+        return server.consensus().isReadyLeader() && server.consensus().peers().size() == 1;
+    }
+
+    /**
+     * Blocks until {@code hasLeader} is true.
+     *
+     * @throws IOException on timeout. The marker file remains, so the next start repeats the
+     *     import.
+     */
+    void awaitLeader(BooleanSupplier hasLeader, Duration timeout) throws IOException {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         try {
-            while (!server.consensus().isReadyLeader()) {
-                String leader = server.leader();
-                if (System.nanoTime() > deadlineNanos
-                        || !(leader.isEmpty() || leader.equals(localAddress))) {
-                    return false;
+            while (!hasLeader.getAsBoolean()) {
+                if (System.nanoTime() > deadlineNanos) {
+                    throw new IOException(
+                            ("failed to import Consul state from \"%s\": no leader was elected within %s; "
+                                            + "restart the agent to try again, or move %s out of the data directory to start without the state")
+                                    .formatted(
+                                            dataDir,
+                                            GoDuration.format(timeout),
+                                            dataDir.resolve("raft")));
                 }
                 Thread.sleep(10);
             }
-            return server.consensus().peers().size() == 1;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -252,7 +271,7 @@ public final class ConsulMigration {
         }
         log.warn(
                 "Consul server state was NOT imported because this server is not the "
-                        + "only server or did not become the leader: path={} last_entry=\"{}\". "
+                        + "only server: path={} last_entry=\"{}\". "
                         + "To import the state, compare last_entry on all servers. On the server "
                         + "with the highest term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),

@@ -1,6 +1,7 @@
 package registry.agent.datadir;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import java.io.IOException;
@@ -142,5 +143,14 @@ class ConsulMigrationTest {
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
         Files.delete(dir.resolve("consul-import"));
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();
+    }
+
+    @Test
+    void failsWhenNoLeaderIsElectedInTime() throws Exception {
+        ConsulMigration migration = ConsulMigration.begin(dir);
+
+        assertThatThrownBy(() -> migration.awaitLeader(() -> false, Duration.ofMillis(20)))
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining("no leader was elected within 20ms; restart the agent");
     }
 }
