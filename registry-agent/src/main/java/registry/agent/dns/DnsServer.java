@@ -170,7 +170,7 @@ public final class DnsServer implements AutoCloseable {
         }
     }
 
-    private void accept(ServerSocket serverSocket) {
+    void accept(ServerSocket serverSocket) {
         while (!closed) {
             try {
                 Socket socket = serverSocket.accept();

@@ -22,6 +22,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +98,32 @@ class DnsServerTest {
                     .containsExactly("10.0.0.1");
             assertThat(answers(query(port, tcp, "1.0.0.10.in-addr.arpa.", Type.PTR)))
                     .containsExactly("a.node.dc1.consul.");
+        }
+    }
+
+    @Test
+    void backsOffWhileAcceptFailsAndThenRecovers() throws Exception {
+        start("", catalog());
+        DnsServer server = opened.getFirst();
+        var outOfFileDescriptors = new AtomicBoolean(true);
+        try (var listener =
+                new ServerSocket(0, 1, InetAddress.getLoopbackAddress()) {
+                    @Override
+                    public Socket accept() throws IOException {
+                        if (outOfFileDescriptors.get()) {
+                            throw new IOException("Too many open files");
+                        }
+                        return super.accept();
+                    }
+                }) {
+            Thread acceptor = Thread.ofPlatform().daemon().start(() -> server.accept(listener));
+            await().until(() -> acceptor.getState() == Thread.State.TIMED_WAITING);
+
+            outOfFileDescriptors.set(false);
+            LockSupport.unpark(acceptor);
+
+            assertThat(answers(query(listener.getLocalPort(), true, "web.service.consul.", Type.A)))
+                    .containsExactly("10.0.0.1");
         }
     }
 

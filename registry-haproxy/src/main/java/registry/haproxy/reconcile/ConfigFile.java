@@ -6,6 +6,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,7 +16,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -44,18 +44,24 @@ import registry.haproxy.runtime.WorkerApi;
  */
 public final class ConfigFile {
     private static final Logger LOG = LoggerFactory.getLogger(ConfigFile.class);
-    private static final long VALIDATION_TIMEOUT_SECONDS = 20;
+    private static final Duration VALIDATION_TIMEOUT = Duration.ofSeconds(20);
     private static final Pattern PREFIX =
             Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
     private static final Pattern VERSION = Pattern.compile("set-var proc\\.cfgver int\\((\\d+)\\)");
 
     private final HaproxyConfig haproxy;
     private final Path path;
+    private final Duration validationTimeout;
     private @Nullable String written;
 
     public ConfigFile(HaproxyConfig haproxy) {
+        this(haproxy, VALIDATION_TIMEOUT);
+    }
+
+    ConfigFile(HaproxyConfig haproxy, Duration validationTimeout) {
         this.haproxy = haproxy;
         this.path = haproxy.config();
+        this.validationTimeout = validationTimeout;
     }
 
     Path path() {
@@ -161,7 +167,7 @@ public final class ConfigFile {
             // so the timeout would never apply.
             var reader = new FutureTask<>(check.getInputStream()::readAllBytes);
             Thread.ofVirtual().name("haproxy-check").start(reader);
-            if (!check.waitFor(VALIDATION_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+            if (!check.waitFor(validationTimeout)) {
                 check.destroyForcibly();
                 return "haproxy -c timed out";
             }

@@ -1,6 +1,7 @@
 package registry.haproxy.reconcile;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.lang.module.ModuleDescriptor.Version;
@@ -8,11 +9,13 @@ import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
@@ -344,5 +347,30 @@ class ConfigRendererTest {
                         "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
         assertThat(new ConfigFile(config.haproxy()).validate("", directory.resolve("c")))
                 .isEqualTo(old + " is HAProxy 2.2.9, but 2.4 or later is required");
+    }
+
+    @Test
+    @Timeout(60)
+    void killsValidationThatHangsWithItsOutputOpen() throws IOException {
+        Path hanging =
+                Files.writeString(directory.resolve("haproxy"), "#!/bin/sh\nexec tail -f \"$0\"\n");
+        assertThat(hanging.toFile().setExecutable(true)).isTrue();
+        ControllerConfig config =
+                ConfigReader.parse(
+                        directory.resolve("in.yaml"),
+                        "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n"
+                                .formatted(hanging));
+        Path candidate = directory.resolve("candidate.cfg");
+
+        String error =
+                new ConfigFile(config.haproxy(), Duration.ofMillis(100)).validate("", candidate);
+
+        assertThat(error).isEqualTo("haproxy -c timed out");
+        assertThat(candidate).doesNotExist();
+        await().until(() ->
+                ProcessHandle.current()
+                        .children()
+                        .flatMap(child -> child.info().commandLine().stream())
+                        .noneMatch(command -> command.contains(hanging.toString())));
     }
 }
