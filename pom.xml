@@ -39,6 +39,7 @@
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.3.0</awaitility.version>
+    <axe-core.version>4.11.3</axe-core.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <dnsjava.version>3.7.1</dnsjava.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>

@@ -50,6 +50,19 @@
       <version>${swagger-parser.version}</version>
       <scope>test</scope>
     </dependency>
+    <!-- The tests use only axe.min.js from this jar. The WebJar of axe-core is out of date. -->
+    <dependency>
+      <groupId>com.deque.html.axe-core</groupId>
+      <artifactId>playwright</artifactId>
+      <version>${axe-core.version}</version>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
   </dependencies>
 
   <build>

@@ -25,6 +25,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.core.ConditionTimeoutException;
+import registry.common.os.TextFiles;
 
 /** One tab of a headless Chromium, controlled through the DevTools protocol. */
 public final class Browser implements AutoCloseable {
@@ -45,6 +46,13 @@ public final class Browser implements AutoCloseable {
     /** The key codes of the keys that do not produce text. */
     private static final Map<String, Integer> KEY_CODES =
             Map.of("Enter", 13, "Escape", 27, "Tab", 9);
+
+    /** Preloading is disabled because it fetches style sheets, which no enabled rule needs. */
+    private static final String FIND_VIOLATIONS =
+            """
+            axe.run({preload: false, resultTypes: ['violations']}).then(result =>
+                result.violations.flatMap(rule => rule.nodes.map(node => `${rule.help}: ${node.html}`)))
+            """;
 
     private final Path profile;
     private final Process process;
@@ -239,6 +247,38 @@ public final class Browser implements AutoCloseable {
         List<String> raised = List.copyOf(errors);
         errors.clear();
         assertThat(raised).isEmpty();
+    }
+
+    /**
+     * Fails if axe-core finds an accessibility violation on the current page. Checks the light and
+     * the dark color scheme, each at the width of a desktop and of a phone.
+     */
+    public void assertAccessible() {
+        if (!value("'axe' in window").asBoolean()) {
+            value(TextFiles.resource(Browser.class, "/axe.min.js"));
+        }
+        for (String scheme : List.of("light", "dark")) {
+            var feature = Map.of("name", "prefers-color-scheme", "value", scheme);
+            call("Emulation.setEmulatedMedia", Map.of("features", List.of(feature)));
+            for (int width : List.of(1360, 390)) {
+                call(
+                        "Emulation.setDeviceMetricsOverride",
+                        Map.of(
+                                "width",
+                                width,
+                                "height",
+                                800,
+                                "deviceScaleFactor",
+                                1,
+                                "mobile",
+                                false));
+                assertThat(value(FIND_VIOLATIONS).toString())
+                        .as("violations on %s (%s, %d px)", value("location.hash"), scheme, width)
+                        .isEqualTo("[]");
+            }
+        }
+        call("Emulation.setEmulatedMedia", Map.of("features", List.of()));
+        call("Emulation.clearDeviceMetricsOverride", Map.of());
     }
 
     private static String all(String selector) {

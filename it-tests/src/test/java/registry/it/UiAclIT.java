@@ -11,6 +11,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -49,6 +50,7 @@ final class UiAclIT {
                         .start();
         put("/v1/agent/service/register", "{\"Name\": \"payment\", \"Check\": {\"TTL\": \"1h\"}}");
         put("/v1/session/create", "{}");
+        put("/v1/kv/config/limit", "100");
         put(
                 "/v1/acl/policy",
                 """
@@ -281,6 +283,39 @@ final class UiAclIT {
 
         assertThat(get("/v1/acl/policy/" + id).toString())
                 .contains("\"Rules\":\"# mine\"", "\"Description\":\"theirs\"");
+    }
+
+    /** {@code UiTrafficIT} covers the views that need HAProxy. */
+    @Tag("soak")
+    @ParameterizedTest
+    @CsvSource({
+        "#/, payment is down",
+        "#/services, Services",
+        "#/services/payment, payment",
+        "#/services/payment/n1/payment, payment",
+        "#/nodes, Nodes",
+        "#/nodes/n1, n1",
+        "#/kv, Key/Value",
+        "#/kv/config/, config",
+        "#/key/config/limit, limit",
+        "#/sessions, Sessions",
+        "#/haproxy, HAProxy",
+        "#/cluster, Cluster",
+        "#/acls/tokens, Access control",
+        "#/acls/policies, Access control",
+        "#/acls/roles, Access control",
+        "#/acls/tokens/create, token",
+        "#/acls/policies/create, policy",
+        "#/acls/roles/create, role",
+        "#/acls/tokens/00000000-0000-0000-0000-000000000002, Anonymous Token",
+        "#/sign-in, Sign in",
+    })
+    void pageHasNoAccessibilityViolations(String fragment, String heading) {
+        open(MANAGEMENT_TOKEN, fragment);
+        browser.awaitText("h1", heading);
+        browser.awaitTrue("document.querySelector('.loading') === null");
+
+        browser.assertAccessible();
     }
 
     /** Loads the UI again, signed in with the given secret, or signed out if it is empty. */

@@ -75,8 +75,10 @@ final class UiTrafficIT {
             setCheck(site, "canary", "fail");
             browser.awaitText(".backend.critical", "No instance available");
             browser.awaitText(".traffic h3 .status", "Critical");
+            browser.assertAccessible();
             browser.click(".traffic h3 a", "HAProxy on n1");
             browser.awaitText("h2 .status", "Critical");
+            browser.assertAccessible();
             browser.assertNoErrors();
         } finally {
             stable.stop(0);
