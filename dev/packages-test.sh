@@ -197,6 +197,7 @@ part_one() {
     on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 190000'
     on_host one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
         . /usr/share/bash-completion/completions/registry; COMP_LINE="registry mem" COMP_POINT=12; _registry; test "${COMPREPLY[*]}" = members'
+    on_host one 'grep -q "^#compdef registry" /usr/share/zsh/*/_registry && grep -q "^complete " /usr/share/fish/vendor_completions.d/registry.fish'
 
     say 'one: stopping the unit is not a failure, and the watchdog restarts a hung agent'
     on_host one 'systemctl stop registry; test "$(systemctl is-active registry)" = inactive'

@@ -51,12 +51,15 @@ page() {
 
 lib=usr/lib/registry
 units=usr/lib/systemd/system
-completions=usr/share/bash-completion/completions
+bash_completions=usr/share/bash-completion/completions
+zsh_completions=usr/share/zsh/vendor-completions
+fish_completions=usr/share/fish/vendor_completions.d
 agent=$out/registry-agent
 haproxy=$out/registry-haproxy
 consul=$out/registry-as-consul
 
-mkdir -p "$agent/usr/bin" "$agent/$units" "$agent/$completions" "$agent/usr/share/man/man1" "$agent/etc/consul.d" "$agent/$lib/lib"
+mkdir -p "$agent/usr/bin" "$agent/$units" "$agent/$bash_completions" "$agent/$zsh_completions" "$agent/$fish_completions" \
+    "$agent/usr/share/man/man1" "$agent/etc/consul.d" "$agent/$lib/lib"
 cp -R packages/agent/. "$agent"
 cp "$home/etc/registry.hcl" "$agent/etc"
 cp -p "$home/bin/registry" "$agent/$lib/bin"
@@ -71,11 +74,13 @@ for jar in $(jars_of registry-cli.jar); do
 done
 ln -s ../lib/registry/bin/registry "$agent/usr/bin/registry"
 unit registry registry >"$agent/$units/registry.service"
-page registry-cli.jar completion registry.cli.ManualPages >"$agent/$completions/registry"
+page registry-cli.jar bash registry.cli.ManualPages >"$agent/$bash_completions/registry"
+page registry-cli.jar zsh registry.cli.ManualPages >"$agent/$zsh_completions/_registry"
+page registry-cli.jar fish registry.cli.ManualPages >"$agent/$fish_completions/registry.fish"
 page registry-cli.jar man registry.cli.ManualPages | gzip -9n >"$agent/usr/share/man/man1/registry.1.gz"
 
 # This package has its own copy of the jars, so that it can be upgraded separately. It uses the agent's Java runtime.
-mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
+mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$bash_completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
     "$haproxy/$lib-haproxy/lib"
 cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
 cp -p "$home/bin/registry-haproxy" "$haproxy/$lib-haproxy/bin"
@@ -87,12 +92,14 @@ done
 ln -s ../registry/runtime "$haproxy/$lib-haproxy/runtime"
 ln -s ../lib/registry-haproxy/bin/registry-haproxy "$haproxy/usr/bin/registry-haproxy"
 unit registry-haproxy registry-haproxy >"$haproxy/$units/registry-haproxy.service"
-page registry-haproxy.jar completion registry.haproxy.ManualPages >"$haproxy/$completions/registry-haproxy"
+page registry-haproxy.jar completion registry.haproxy.ManualPages >"$haproxy/$bash_completions/registry-haproxy"
 page registry-haproxy.jar man registry.haproxy.ManualPages | gzip -9n >"$haproxy/usr/share/man/man1/registry-haproxy.1.gz"
 
-mkdir -p "$consul/usr/bin" "$consul/$units" "$consul/$completions" "$consul/usr/share/man/man1"
+mkdir -p "$consul/usr/bin" "$consul/$units" "$consul/$bash_completions" "$consul/$fish_completions" "$consul/usr/share/man/man1"
 ln -s registry "$consul/usr/bin/consul"
-ln -s registry "$consul/$completions/consul"
+ln -s registry "$consul/$bash_completions/consul"
+# Zsh needs no link, because the first line of _registry names both commands.
+ln -s registry.fish "$consul/$fish_completions/consul.fish"
 ln -s registry.1.gz "$consul/usr/share/man/man1/consul.1.gz"
 sed -e 's,/usr/bin/registry,/usr/bin/consul,' -e 's,^Description=.*,Description=registry agent (replaces Consul),' \
     -e '/^\[Unit\]/a Conflicts=registry.service' "$agent/$units/registry.service" >"$consul/$units/consul.service"
@@ -149,6 +156,8 @@ deb registry-as-consul 'Architecture: all' 'Depends: registry-agent (>= 0.9.0~)'
     ' systemd units work unchanged.'
 
 if command -v rpmbuild >/dev/null; then
+    # Zsh searches a different directory on RPM-based distributions.
+    mv "$agent/$zsh_completions" "$agent/usr/share/zsh/site-functions"
     for package in registry-agent registry-haproxy registry-as-consul; do
         {
             (cd "$out/$package" && find . -type f -o -type l) | LC_ALL=C sort \

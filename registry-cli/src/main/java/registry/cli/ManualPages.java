@@ -5,8 +5,8 @@ import registry.common.cli.HelpPages;
 import registry.common.cli.MarkdownReference;
 
 /**
- * Prints the manual page ({@code man}), the command reference ({@code markdown}) or the bash
- * completion script.
+ * Prints the manual page ({@code man}), the command reference ({@code markdown}) or a completion
+ * script ({@code bash}, {@code zsh} or {@code fish}).
  */
 final class ManualPages {
     static final HelpPages PAGES = new HelpPages(Main.class, "registry", Main.COMMANDS);
@@ -22,7 +22,7 @@ final class ManualPages {
                     case "man" -> PAGES.manual();
                     case "markdown" ->
                             new MarkdownReference("registry", Main.COMMANDS).render(INTRODUCTION);
-                    default -> CompletionCommand.script("bash");
+                    default -> CompletionCommand.script(args[0]);
                 };
         System.out.print(page.replace("@VERSION@", Version.REGISTRY));
     }
