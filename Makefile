@@ -97,6 +97,8 @@ bench: build ## benchmark registry beside Consul
 	@dev/bench.py
 	@echo
 	@dev/bench-load.py
+	@echo
+	@dev/bench-ui.py
 
 bench-haproxy: build ## benchmark HAProxy and registry-haproxy under faults
 	@dev/bench-haproxy.sh
