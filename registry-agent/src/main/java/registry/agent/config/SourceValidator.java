@@ -158,7 +158,7 @@ final class SourceValidator {
                     "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
         }
         String hint = several ? " (use \"" + path + "s\" for a list)" : "";
-        throw parseError(path, "%s, expected an object%s".formatted(describe(raw), hint));
+        throw parseError(path, "%s, expected an object%s".formatted(describe(path, raw), hint));
     }
 
     private ArrayNode sections(String path, JsonNode raw, Section of) {
@@ -234,7 +234,7 @@ final class SourceValidator {
 
     private JsonNode list(String path, JsonNode raw, String expected) {
         if (!raw.isArray()) {
-            throw parseError(path, "%s, expected %s".formatted(describe(raw), expected));
+            throw parseError(path, "%s, expected %s".formatted(describe(path, raw), expected));
         }
         return raw;
     }

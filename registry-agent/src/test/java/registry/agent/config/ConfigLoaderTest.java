@@ -1033,6 +1033,19 @@ class ConfigLoaderTest {
                         "retry_join: cloud auto-join (\"provider=aws\") is not supported: list the servers by IP address or DNS name");
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "acl { tokens = \"hush\" }",
+                "check { header = \"Authorization: hush\" }",
+                "check { header { Authorization = \"hush\" } }"
+            })
+    void redactsSecretThatIsGivenInsteadOfObjectOrList(String hcl) {
+        assertThat(sources.file("a.hcl", hcl).loadError())
+                .contains("wrong type (value redacted), expected")
+                .doesNotContain("hush");
+    }
+
     @Test
     void warnsWhenClientAddressIsEmpty() throws ConfigException {
         sources.flags("{\"client_addr\": \"\", \"addresses\": {\"dns\": \"127.0.0.1\"}}");
