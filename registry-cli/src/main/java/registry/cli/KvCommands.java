@@ -6,11 +6,11 @@ import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
@@ -212,7 +212,10 @@ final class KvCommands {
         // Copy the input to a file, because it is read twice and may not fit in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
-            Files.copy(terminal.in(), copy, StandardCopyOption.REPLACE_EXISTING);
+            // Files.copy would recreate the file and lose its owner-only permissions.
+            try (OutputStream out = Files.newOutputStream(copy)) {
+                terminal.in().transferTo(out);
+            }
             importEntries(flags, terminal, agent, () -> Files.newInputStream(copy));
         } finally {
             Files.delete(copy);

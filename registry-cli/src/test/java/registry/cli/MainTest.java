@@ -2,7 +2,10 @@ package registry.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -263,6 +266,33 @@ class MainTest {
                     "Imported: x/cli/\n",
                     "");
         }
+    }
+
+    @Test
+    void importKeepsCopyOfStandardInputPrivate() {
+        line.on("PUT /v1/kv/cli/a?flags=5", 200, "true");
+        byte[] json = pairs("cli/a", 5, "secret").getBytes(StandardCharsets.UTF_8);
+        List<String> modes = new ArrayList<>();
+        var endOfInput =
+                new InputStream() {
+                    @Override
+                    public int read() throws IOException {
+                        Path temp = Path.of(System.getProperty("java.io.tmpdir"));
+                        try (var copies = Files.newDirectoryStream(temp, "registry-import-*")) {
+                            for (Path copy : copies) {
+                                if (copy.toFile().length() == json.length) {
+                                    modes.add(
+                                            PosixFilePermissions.toString(
+                                                    Files.getPosixFilePermissions(copy)));
+                                }
+                            }
+                        }
+                        return -1;
+                    }
+                };
+        var input = new SequenceInputStream(new ByteArrayInputStream(json), endOfInput);
+        check(line.runWith(input, "kv", "import", "-"), 0, "Imported: cli/a\n", "");
+        assertThat(modes).containsOnly("rw-------");
     }
 
     @Test
