@@ -45,7 +45,7 @@ final class LockSession implements AutoCloseable {
     /** The {@link System#nanoTime} at which the last successful renewal was sent. */
     private volatile long lastRenewalNanos;
 
-    private LockSession(AgentConnection agent, String id, long retries, long startNanos) {
+    LockSession(AgentConnection agent, String id, long retries, long startNanos) {
         this.lastRenewalNanos = startNanos;
         this.agent = agent;
         this.id = id;
@@ -102,14 +102,15 @@ final class LockSession implements AutoCloseable {
 
     /**
      * Blocks until no renewal has succeeded for {@code RENEWAL_TIMEOUT}. At that point the session
-     * may soon expire, and another client could acquire the lock. The first check happens one full
-     * timeout after this method is called.
+     * may soon expire, and another client could acquire the lock.
      */
     void awaitRenewalOverdue() throws InterruptedException {
-        long remaining = RENEWAL_TIMEOUT.toNanos();
-        while (remaining > 0) {
+        while (true) {
+            long remaining = RENEWAL_TIMEOUT.toNanos() - (System.nanoTime() - lastRenewalNanos);
+            if (remaining <= 0) {
+                return;
+            }
             TimeUnit.NANOSECONDS.sleep(remaining);
-            remaining = RENEWAL_TIMEOUT.toNanos() - (System.nanoTime() - lastRenewalNanos);
         }
     }
 
