@@ -39,11 +39,10 @@ public final class RegistryClient implements AutoCloseable {
     private static final long IDLE_TIMEOUT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long a connection may be idle and still be reused for a PUT request, a POST request or a
-     * request with a body. The limit is short because the agent may close an idle connection, and
-     * these requests are not retried.
+     * How long a connection may be idle and still be reused for a request that cannot be retried.
+     * The limit is short because the agent may close an idle connection.
      */
-    private static final long WRITE_IDLE_TIMEOUT_NANOS = Duration.ofMillis(100).toNanos();
+    private static final long NO_RETRY_IDLE_TIMEOUT_NANOS = Duration.ofMillis(100).toNanos();
 
     private static final int BUFFER_BYTES = 16 << 10;
 
@@ -62,7 +61,7 @@ public final class RegistryClient implements AutoCloseable {
             this(method, target, new ByteArrayInputStream(body), body.length);
         }
 
-        private boolean writes() {
+        private boolean hasContent() {
             return length > 0 || method.equals("PUT") || method.equals("POST");
         }
     }
@@ -150,8 +149,8 @@ public final class RegistryClient implements AutoCloseable {
 
     /**
      * Sends a request and returns the response. If a reused connection fails with an error other
-     * than a timeout, the request is retried once on a new connection. PUT requests, POST requests
-     * and requests with a body are never retried.
+     * than a timeout, the request is retried once on a new connection. Only GET requests without a
+     * body are retried.
      *
      * @param pathAndQuery the percent-encoded target, starting with {@code /v1/}
      * @param timeout how long to wait for the response. For a blocking query, it must exceed the
@@ -165,7 +164,7 @@ public final class RegistryClient implements AutoCloseable {
 
     /**
      * Sends a request as {@link #send(String, String, byte[], Duration)} does, and optionally
-     * streams the response.
+     * streams the response. A request with a sink is never retried.
      *
      * @param sink receives the body if the status is 200. Any other body is returned in the
      *     response.
@@ -179,20 +178,21 @@ public final class RegistryClient implements AutoCloseable {
             throws IOException, InterruptedException {
         var request = new Request(method, pathAndQuery, body);
         long deadline = System.nanoTime() + timeout.toNanos();
+        // When a connection fails, the agent may already have applied a write, and the sink may
+        // already have received part of the response.
+        boolean isRetryable = method.equals("GET") && body.length == 0 && sink == null;
         try {
             Socket pooled =
                     takeIdleConnection(
-                            request.writes() ? WRITE_IDLE_TIMEOUT_NANOS : IDLE_TIMEOUT_NANOS);
+                            isRetryable ? IDLE_TIMEOUT_NANOS : NO_RETRY_IDLE_TIMEOUT_NANOS);
             if (pooled != null) {
                 try {
                     return exchange(pooled, request, sink, timeout, deadline);
                 } catch (SocketTimeoutException e) {
                     throw e;
                 } catch (IOException e) {
-                    // The agent may have closed the idle connection, but it may also have applied
-                    // the request. PUT requests, POST requests and requests with a body are
-                    // therefore not retried.
-                    if (request.writes()) {
+                    // The agent may have closed the idle connection.
+                    if (!isRetryable) {
                         throw e;
                     }
                 }
@@ -323,7 +323,7 @@ public final class RegistryClient implements AutoCloseable {
         if (!keepsConnections) {
             encoder.add("Connection", "close");
         }
-        if (request.writes()) {
+        if (request.hasContent()) {
             if (!headers.containsKey("Content-Type")) {
                 encoder.add("Content-Type", "application/octet-stream");
             }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.ThrowingConsumer;
 
 final class RegistryClientTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
@@ -76,6 +78,48 @@ final class RegistryClientTest {
             for (int n = 0; n < 3; n++) {
                 assertThat(client.get("/v1/kv/a", TIMEOUT).text()).isEqualTo("one");
             }
+        }
+    }
+
+    @Test
+    void doesNotRetryDeleteWhenPooledConnectionFails() throws Exception {
+        assertNotRetried(client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], TIMEOUT));
+    }
+
+    @Test
+    void doesNotRetryReadAfterStreamingPartOfResponse() throws Exception {
+        var sink = new ByteArrayOutputStream();
+        assertNotRetried(client -> client.send("GET", "/v1/kv/a", new byte[0], TIMEOUT, sink));
+        assertThat(sink.toString(UTF_8)).isEqualTo("on");
+    }
+
+    /**
+     * Fills the connection pool, and then sends a request whose response is truncated. A retry
+     * would get a complete response.
+     */
+    private static void assertNotRetried(ThrowingConsumer<RegistryClient> request)
+            throws Exception {
+        var requests = new AtomicInteger();
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    String body = requests.incrementAndGet() == 2 ? "on" : "one";
+                    exchange.sendResponseHeaders(200, 3);
+                    exchange.getResponseBody().write(body.getBytes(UTF_8));
+                    exchange.getResponseBody().flush();
+                    exchange.close();
+                });
+        server.start();
+        try (var client =
+                new RegistryClient(
+                        URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
+            client.get("/v1/kv/a", TIMEOUT);
+            assertThatThrownBy(() -> request.accept(client)).isInstanceOf(IOException.class);
+            assertThat(requests).hasValue(2);
+        } finally {
+            server.stop(0);
         }
     }
 
