@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,7 +73,7 @@ public record ConfigTemplate(String text) {
                 global |= directive.group(1).equals("global");
             }
             String name = sections.get(lineNumber - 1).replaceFirst(".* ", "");
-            if (line.matches("\\s*server\\s+srv\\d+\\s.*") && text.contains("@servers " + name)) {
+            if (line.matches("\\s*server\\s+srv\\d+\\s.*") && hasServersDirective(text, name)) {
                 problems.add(
                         location
                                 + "server names of the form srvN are reserved for @servers; rename this server");
@@ -168,7 +169,7 @@ public record ConfigTemplate(String text) {
     public ConfigTemplate withServices(Collection<String> services) {
         Set<String> placed = serviceDirectives().keySet();
         var extended = new StringBuilder(text);
-        if (!text.contains("@frontends")) {
+        if (directives(text).noneMatch(directive -> directive.group(1).equals("frontends"))) {
             extended.append("\n@frontends");
         }
         services.stream()
@@ -231,12 +232,20 @@ public record ConfigTemplate(String text) {
      */
     public Map<String, String> serviceDirectives() {
         Map<String, String> directives = new TreeMap<>();
-        text.lines()
-                .map(DIRECTIVE::matcher)
-                .filter(directive ->
-                        directive.matches() && directive.group(1).matches("backend|servers"))
+        directives(text)
+                .filter(directive -> directive.group(1).matches("backend|servers"))
                 .forEach(directive -> directives.put(directive.group(2), directive.group(1)));
         return directives;
+    }
+
+    private static boolean hasServersDirective(String text, String key) {
+        return directives(text)
+                .anyMatch(directive ->
+                        directive.group(1).equals("servers") && key.equals(directive.group(2)));
+    }
+
+    private static Stream<Matcher> directives(String text) {
+        return text.lines().map(DIRECTIVE::matcher).filter(Matcher::matches);
     }
 
     /** Returns the lines of all global sections. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,26 @@ class ConfigTemplateTest {
             })
     void addsMissingGlobalDirectiveAtEndOfGlobalSection(String text, String completed) {
         assertThat(ConfigTemplate.of("/t", text).text()).isEqualTo(completed);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'# @frontends', '# @frontends\n@frontends'", "'@frontends # x', '@frontends # x'"})
+    void addsFrontendsDirectiveUnlessItIsActive(String text, String completed) {
+        assertThat(new ConfigTemplate(text).withServices(List.of()).text()).isEqualTo(completed);
+    }
+
+    @Test
+    void allowsSlotNamesInSectionWithoutServersDirective() {
+        String text =
+                """
+                @global
+                backend db
+                    # @servers db
+                    server srv1 10.0.0.1:80
+                backend db2
+                    @servers db2
+                """;
+        assertThat(ConfigTemplate.of("/t", text).serviceDirectives()).containsOnlyKeys("db2");
     }
 
     @Test
