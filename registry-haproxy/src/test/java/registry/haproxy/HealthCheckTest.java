@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.haproxy.runtime.Slot;
 
 /**
  * Tests for HAProxy's health checks: a slow instance stays in service, and a new one waits for its
@@ -36,6 +37,17 @@ final class HealthCheckTest extends ControllerFixture {
             awaitServer(one.port(), slot -> slot.checkStatus() > 1);
             assertThat(one.requests()).isZero();
             assertOnlyServedBy("one");
+        }
+    }
+
+    @Test
+    void reportsUnexpectedStatusCodeAsReasonForFailedCheck() throws Exception {
+        try (var one = new BackendServer("one")) {
+            one.failChecks();
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            start(service("mode: http"));
+            awaitServer(one.port(), Slot::hasFailedCheck);
+            assertThat(server(one.port()).checkFailureReason()).isEqualTo("unexpected status code");
         }
     }
 

@@ -91,7 +91,7 @@ public record Slot(
             case 7, 10, 12 -> "timed out";
             case 8 -> "connection failed";
             case 11, 13 -> "invalid response";
-            case 16 -> "unexpected status code";
+            case 17 -> "unexpected status code";
             default -> "";
         };
     }
