@@ -39,6 +39,7 @@ final class HaproxyController implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
     private static final Duration RESTART_DELAY = Duration.ofSeconds(1);
 
+    private final ControllerConfig startupConfig;
     private final FileChannel lockFile;
     private final Reconciler reconciler;
     private final CatalogWatches catalogWatches;
@@ -69,6 +70,7 @@ final class HaproxyController implements AutoCloseable {
      */
     HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput)
             throws IOException {
+        startupConfig = config;
         Path dataDir = config.dataDir();
         Files.createDirectories(dataDir);
         lockFile = lock(dataDir);
@@ -157,13 +159,19 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Applies a new configuration. The controller keeps using the HAProxy sockets, the HAProxy
-     * configuration path, the metrics address and the data directory lock that it started with.
-     * Restart the controller after changing any of these settings or the data directory.
+     * Applies a new configuration. The components keep the paths and the metrics address that they
+     * were created with, and the generated HAProxy configuration must use the same paths. Changes
+     * to these settings are therefore logged and ignored until the controller restarts.
      */
     void updateConfig(ControllerConfig config) {
         notifier.reloading();
-        published.updateConfig(config);
+        List<String> ignoredKeys = config.changedStartupKeys(startupConfig);
+        if (!ignoredKeys.isEmpty()) {
+            LOG.warn(
+                    "some configuration changes need a restart to take effect: keys={}",
+                    ignoredKeys);
+        }
+        published.updateConfig(config.withStartupSettingsOf(startupConfig));
         notifier.reloaded();
     }
 

@@ -18,6 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
@@ -448,6 +449,7 @@ final class ControllerFaultTest extends ControllerFixture {
     /** Returns a configuration with null settings, which makes the reconciler crash. */
     private ControllerConfig crashingConfig() {
         ControllerConfig config = config(web(""));
+        HaproxyConfig haproxy = config.haproxy();
         return new ControllerConfig(
                 config.file(),
                 config.agents(),
@@ -455,8 +457,20 @@ final class ControllerFaultTest extends ControllerFixture {
                 null,
                 config.waitTime(),
                 config.dataDir(),
-                null,
-                null,
+                config.listen(),
+                new HaproxyConfig(
+                        haproxy.config(),
+                        haproxy.files(),
+                        haproxy.socket(),
+                        haproxy.masterSocket(),
+                        haproxy.stateFile(),
+                        haproxy.binary(),
+                        null,
+                        null,
+                        haproxy.timeout(),
+                        null,
+                        null,
+                        null),
                 config.frontends(),
                 config.publish(),
                 config.services(),

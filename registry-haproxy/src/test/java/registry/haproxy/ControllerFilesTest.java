@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
 
 /** Tests with user-managed configuration files and certificates. */
 final class ControllerFilesTest extends ControllerFixture {
@@ -49,6 +50,26 @@ final class ControllerFilesTest extends ControllerFixture {
             assertThat(httpGet(frontend, "a", "/")).startsWith("HTTP/1.1 404").endsWith("no route");
             assertThat(file()).doesNotContain("hard-stop-after", "    maxconn");
         }
+    }
+
+    @Test
+    void reloadKeepsStartupPathsAndAppliesOtherChanges() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(web(""));
+        awaitServing(20001);
+        String text =
+                text(web("balance: leastconn"))
+                        .replace("socket: ha.sock", "socket: moved.sock")
+                        .replace("data_dir: data", "data_dir: moved");
+        ControllerConfig changed = ConfigReader.parse(directory.resolve("input.yaml"), text);
+        assertThat(changed.changedStartupKeys(config(web(""))))
+                .containsExactly("data_dir", "haproxy.socket", "haproxy.state_file");
+
+        controller.updateConfig(changed);
+        await().atMost(30, SECONDS).until(() -> file().contains("balance leastconn"));
+        assertThat(file()).doesNotContain(directory.resolve("moved").toString());
+        registry.put("web", "w2", "127.0.0.1", 20002);
+        awaitServing(20001, 20002);
     }
 
     @Test

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +65,64 @@ public record ControllerConfig(
                 publish,
                 List.copyOf(newServices),
                 List.copyOf(newUnpublished));
+    }
+
+    /**
+     * Returns the keys that can change only with a restart and have a different value in {@code
+     * other}.
+     */
+    public List<String> changedStartupKeys(ControllerConfig other) {
+        Map<String, @Nullable Object> otherSettings = other.startupSettings();
+        return startupSettings().entrySet().stream()
+                .filter(entry ->
+                        !Objects.equals(entry.getValue(), otherSettings.get(entry.getKey())))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    private Map<String, @Nullable Object> startupSettings() {
+        Map<String, @Nullable Object> settings = new TreeMap<>();
+        settings.put("data_dir", dataDir);
+        settings.put("listen", listen);
+        settings.put("haproxy.config", haproxy.config());
+        settings.put("haproxy.files", haproxy.files());
+        settings.put("haproxy.socket", haproxy.socket());
+        settings.put("haproxy.master_socket", haproxy.masterSocket());
+        settings.put("haproxy.state_file", haproxy.stateFile());
+        settings.put("haproxy.binary", haproxy.binary());
+        return settings;
+    }
+
+    /**
+     * Returns a copy in which the settings that can change only with a restart are taken from
+     * {@code startup}.
+     */
+    public ControllerConfig withStartupSettingsOf(ControllerConfig startup) {
+        return new ControllerConfig(
+                file,
+                agents,
+                agentsTls,
+                token,
+                waitTime,
+                startup.dataDir,
+                startup.listen,
+                new HaproxyConfig(
+                        startup.haproxy.config(),
+                        startup.haproxy.files(),
+                        startup.haproxy.socket(),
+                        startup.haproxy.masterSocket(),
+                        startup.haproxy.stateFile(),
+                        startup.haproxy.binary(),
+                        haproxy.template(),
+                        haproxy.maxConnections(),
+                        haproxy.timeout(),
+                        haproxy.statsPage(),
+                        haproxy.global(),
+                        haproxy.defaults()),
+                frontends,
+                publish,
+                services,
+                unpublishedServices);
     }
 
     /** Returns the path of the map file from which HAProxy loads the routes of a frontend. */
