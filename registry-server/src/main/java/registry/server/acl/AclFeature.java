@@ -1,6 +1,7 @@
 package registry.server.acl;
 
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -107,7 +108,8 @@ public final class AclFeature implements Feature {
                         primary,
                         server.store(),
                         server.internalProposer(),
-                        server.consensus()::isReadyLeader);
+                        server.consensus()::isReadyLeader,
+                        InstantSource.system());
     }
 
     /** Returns the server's replicator, or null unless this is a secondary datacenter. */

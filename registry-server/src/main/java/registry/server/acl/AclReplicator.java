@@ -3,6 +3,7 @@ package registry.server.acl;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
@@ -50,13 +51,14 @@ public final class AclReplicator implements AutoCloseable {
     private final StateStore store;
     private final Proposer proposer;
     private final BooleanSupplier isLeader;
+    private final InstantSource clock;
     private final Thread thread = Thread.ofVirtual().name("acl-replicator").unstarted(this::run);
 
     @GuardedBy("this")
     private long index;
 
     @GuardedBy("this")
-    private Instant leaderSince = now();
+    private Instant leaderSince;
 
     @GuardedBy("this")
     private Instant lastSuccess = AclReplication.NEVER;
@@ -90,11 +92,14 @@ public final class AclReplicator implements AutoCloseable {
             PrimaryDatacenter primary,
             StateStore store,
             Proposer proposer,
-            BooleanSupplier isLeader) {
+            BooleanSupplier isLeader,
+            InstantSource clock) {
         this.primary = primary;
         this.store = store;
         this.proposer = proposer;
         this.isLeader = isLeader;
+        this.clock = clock;
+        this.leaderSince = now();
         thread.start();
     }
 
@@ -129,7 +134,12 @@ public final class AclReplicator implements AutoCloseable {
 
     private synchronized boolean checkLeading() {
         boolean leading = isLeader.getAsBoolean();
-        leaderSince = leading ? leaderSince : now();
+        if (!leading) {
+            // Another leader may replicate in the meantime, so a success from an earlier term says
+            // nothing about the lag in the next one.
+            lastSuccess = AclReplication.NEVER;
+            leaderSince = now();
+        }
         return leading;
     }
 
@@ -222,16 +232,16 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Returns the time of the last successful round. If no round has succeeded, returns the time at
-     * which this server became the leader.
+     * Returns the time of the last successful round. If no round has succeeded since this server
+     * became the leader, returns the time at which it became the leader.
      */
     @GuardedBy("this")
     private Instant lagStart() {
         return lastSuccess.equals(AclReplication.NEVER) ? leaderSince : lastSuccess;
     }
 
-    private static Instant now() {
-        return Instant.now().truncatedTo(ChronoUnit.SECONDS);
+    private Instant now() {
+        return clock.instant().truncatedTo(ChronoUnit.SECONDS);
     }
 
     synchronized AclReplication status() {
@@ -245,7 +255,7 @@ public final class AclReplicator implements AutoCloseable {
                 index,
                 index,
                 lastSuccess,
-                lagStart().until(Instant.now()).toSeconds(),
+                lagStart().until(clock.instant()).toSeconds(),
                 lastError,
                 error,
                 conflicts);
@@ -258,7 +268,7 @@ public final class AclReplicator implements AutoCloseable {
     public synchronized List<Finding> findings() {
         if (error.isEmpty()
                 || !checkLeading()
-                || lagStart().isAfter(Instant.now().minus(FAILURE_REPORT_DELAY))) {
+                || lagStart().isAfter(clock.instant().minus(FAILURE_REPORT_DELAY))) {
             return List.of();
         }
         String text =

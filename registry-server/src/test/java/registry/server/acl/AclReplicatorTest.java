@@ -7,8 +7,11 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,7 +28,12 @@ import registry.rpc.TokenContext;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
+import registry.server.fsm.Fsm;
 import registry.server.kv.KvEndpoint;
+import registry.server.rpc.Proposer;
+import registry.server.state.Op;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
 
 /** Tests ACL replication from a primary to a secondary datacenter. */
 final class AclReplicatorTest {
@@ -169,6 +177,40 @@ final class AclReplicatorTest {
                 status().lastErrorMessage()
                         .equals(
                                 "the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
+    }
+
+    @Test
+    void delaysFailureReportAgainAfterReelection() {
+        var store = new StateStore(new StateWatches(waiters -> {}));
+        var proposer =
+                new Proposer() {
+                    @Override
+                    public <R> R propose(Op<R> op) {
+                        store.replace(
+                                Fsm.after(store.current(), store.current().index() + 1, 0, op));
+                        return null;
+                    }
+                };
+        var secret = new AtomicReference<>(ROOT);
+        var isLeader = new AtomicBoolean(true);
+        var now = new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
+        var source = new PrimaryDatacenter("dc0", link, secret::get);
+        try (var replicator = new AclReplicator(source, store, proposer, isLeader::get, now::get)) {
+            await().until(() -> replicator.status().lastSuccess().equals(now.get()));
+            secret.set("");
+            // End the replicator's blocking query, so that it notices the missing token.
+            createPolicy(primary, ROOT, "app", RULES);
+            await().until(() -> !replicator.status().lastErrorMessage().isEmpty());
+
+            isLeader.set(false);
+            now.set(now.get().plusSeconds(3_600));
+            assertThat(replicator.findings()).isEmpty();
+
+            isLeader.set(true);
+            assertThat(replicator.findings()).isEmpty();
+            now.set(now.get().plusSeconds(60));
+            assertThat(replicator.findings()).hasSize(1);
+        }
     }
 
     /**
