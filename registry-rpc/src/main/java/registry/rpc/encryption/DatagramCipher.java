@@ -14,8 +14,13 @@ import registry.common.util.LruMap;
 /**
  * Encryption for individual datagrams. Each process has a random sender ID, and derives its
  * encryption key from that ID and the gossip key. Each datagram has a sequence number, and a
- * receiver accepts each number only once per sender. An attacker therefore cannot replay a recorded
- * heartbeat to keep a dead member alive.
+ * receiving instance accepts each number only once per sender.
+ *
+ * <p>The replay windows are kept in memory, and only for the {@link #MAX_CACHED_SENDERS} most
+ * recently seen senders. This class therefore accepts a recorded datagram again after a restart, on
+ * another node, or after the sender's window has been evicted. The gossip protocol covers the first
+ * two cases: each payload names its destination by a random ID that changes at every start, and
+ * other processes ignore it.
  *
  * <pre>
  * header      "RGU1", sender ID (16 bytes), key ID (8), sequence number (8); authenticated
