@@ -6,9 +6,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The permissions of a token or role. They consist of linked policies, and of service identities,
- * node identities and templated policies, each of which generates a policy. Empty lists are omitted
- * from the JSON.
+ * The permissions of a token or role. They come from the linked policies and from generated
+ * policies. Each service identity, node identity and templated policy generates one policy. Empty
+ * lists are omitted from the JSON.
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record AclGrants(

@@ -33,7 +33,9 @@ public record AgentService(
         return with(newTags, contentHash);
     }
 
-    /** Returns a copy with the given content hash, or without one if the argument is null. */
+    /**
+     * Returns a copy with the given content hash. If {@code newHash} is null, the copy has no hash.
+     */
     public AgentService withHash(@Nullable String newHash) {
         return with(tags, newHash);
     }

@@ -4,9 +4,9 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The failure of a request. Servers and agents throw this exception. The HTTP API maps it to a
- * status code, and the CLI maps it to an exit code. The message is shown to the user. Messages that
- * clients may match on are identical to Consul's.
+ * The failure of a request. Servers and agents throw this exception, and the HTTP API maps it to a
+ * status code. The message is shown to the user. Messages that clients may match on are identical
+ * to Consul's.
  */
 public final class ApiException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -93,7 +93,7 @@ public final class ApiException extends RuntimeException {
         return new ApiException(Kind.NOT_FOUND, message);
     }
 
-    /** Returns the error for a cluster without a leader. The message is that of Consul 1.9.8. */
+    /** Returns the error for a cluster without a leader. Consul 1.9.8 uses the same message. */
     public static ApiException noLeader() {
         return new ApiException(Kind.NO_LEADER, "No cluster leader");
     }

@@ -4,13 +4,17 @@ import java.time.Instant;
 import registry.api.json.Strings;
 
 /**
- * An entry of the health history. It records the status change of a check, the registration or
- * deregistration of a service instance, or a leader election. For an instance, {@code checkId} is
- * empty. A change of the {@code serfHealth} check means that the node joined, failed, recovered or
- * was removed.
+ * An entry of the health history. Each entry records one of these events:
+ *
+ * <ul>
+ *   <li>A check changed its status, or was added or removed. For the {@code serfHealth} check, this
+ *       means that the node joined, failed, recovered or was removed.
+ *   <li>A service instance was registered or deregistered. In this case, {@code checkId} is empty.
+ *   <li>A server was elected leader.
+ * </ul>
  *
  * @param id a unique ID that sorts in chronological order
- * @param time when the change happened, by the clock of the agent that observed it
+ * @param time when the change happened, according to the clock of the agent that observed it
  * @param from the previous status, or an empty string if the check or instance is new
  * @param to the new status, or an empty string if the check or instance was removed
  * @param output the first line of the check's output, the reason for maintenance, or the Raft term

@@ -10,15 +10,18 @@ import org.jspecify.annotations.Nullable;
  * The response of {@code GET /v1/health/summary}: the overall health of the cluster and its current
  * problems.
  *
- * @param state the state of the most severe problem
- * @param message a one-line description of the most severe problem, or of the healthy state
- * @param leader whether the cluster has a reachable leader; if false, the other fields describe the
- *     last known state
- * @param complete false if ACLs hid some of the data from the caller's token
+ * @param state the state of the most severe problem. If there is no problem, the state is {@code
+ *     HEALTHY}, or {@code UNKNOWN} if ACLs hid some of the data.
+ * @param message a one-line description of the most severe problem, or of the overall state if
+ *     there is no problem
+ * @param leader whether the cluster has a reachable leader. Without a leader, the other fields may
+ *     be stale.
+ * @param complete whether the caller's token was allowed to read all of the data
  * @param services the number of services that were evaluated
- * @param totals the size of the cluster, or null if the agent could not reach a server
- * @param problems the problems, most severe first. If the request names a service in the {@code
- *     service} parameter, the list has an entry for that service even if it is healthy.
+ * @param totals the number of instances, nodes and servers, or null if the agent could not reach a
+ *     server
+ * @param problems the problems, most severe first. If the request has a {@code service} parameter,
+ *     the list includes that service even if the service is healthy.
  */
 public record HealthSummary(
         State state,
@@ -29,10 +32,10 @@ public record HealthSummary(
         @Nullable Totals totals,
         List<Finding> problems) {
     /**
-     * The size of the cluster. Instances and nodes are counted only if the caller's token can read
-     * them.
+     * The number of service instances, nodes and servers in the cluster. Instances and nodes are
+     * counted only if the caller's token can read them.
      *
-     * @param instances the number of instances of the evaluated services
+     * @param instances the total number of instances of all services that the summary covers
      * @param passingInstances the number of instances whose checks are all passing and not flapping
      * @param servers the number of Raft voters
      * @param healthyServers the number of voters that are available
@@ -149,13 +152,14 @@ public record HealthSummary(
      * A failing or flapping check that causes a problem.
      *
      * @param since when the check entered its current status, or null if unknown
-     * @param output the first line of the check's output, or the reason for maintenance. For a
-     *     flapping check that is currently passing, this is the output of its last failure.
-     * @param changes the number of status changes in the last minute if the check is flapping,
-     *     otherwise 0
-     * @param instances the IDs of the affected service instances on the check's node; empty unless
-     *     the problem is about a service
-     * @param remediation a suggested action with a command, or an empty string if there is none
+     * @param output the first line of the check's output, or the reason for maintenance. If the
+     *     check is flapping and currently passing, this is the output of its last failure.
+     * @param changes how many times a flapping check changed its status in the last minute, or 0 if
+     *     the check is not flapping
+     * @param instances the IDs of the service instances that this check affects. The list is empty
+     *     if the problem does not concern a service.
+     * @param remediation a suggested fix that includes the command to run, or an empty string if
+     *     there is no suggestion
      */
     public record Cause(
             String node,

@@ -42,7 +42,10 @@ public record NodeService(
         connect = MeshSettings.connect(connect);
     }
 
-    /** Returns an ordinary instance that uses the address of its node. */
+    /**
+     * Returns a service instance that has no service mesh settings. Its address is empty, which
+     * means that clients use the address of its node.
+     */
     public static NodeService of(
             String id,
             String service,

@@ -40,8 +40,10 @@ public record PreparedQuery(
      * The criteria that select the instances.
      *
      * @param ignoreCheckIds the checks that are ignored when the health of an instance is evaluated
-     * @param near a node name, {@code _agent} or {@code _ip} to sort by proximity to that node, or
-     *     an empty string for no particular order
+     * @param near the name of the node whose instances are listed first, or an empty string for no
+     *     preference. The value {@code _agent} stands for the agent that received the request, and
+     *     {@code _ip} for the node that has the client's IP address. All other instances are in
+     *     random order.
      * @param tags the tags that an instance must have. A tag with the prefix {@code !} must be
      *     absent.
      */

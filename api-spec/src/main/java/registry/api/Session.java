@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  *     nanoseconds
  * @param behavior what happens to the locked keys on invalidation: {@link #RELEASE} or {@link
  *     #DELETE}
- * @param ttl the TTL as the client wrote it, or an empty string if the session does not expire
+ * @param ttl the TTL as the client wrote it. The session does not expire if the TTL is empty or
+ *     zero.
  * @param nodeChecks the IDs of the node checks that invalidate the session when they become
  *     critical or are removed
  */

@@ -25,8 +25,8 @@ public record Txn(List<Op> ops) {
     }
 
     /**
-     * An operation of a transaction. Normally one field is set. An operation without fields has no
-     * effect.
+     * One operation of a transaction. Normally exactly one of the four fields is set. If all four
+     * are null, the operation has no effect.
      */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Op(
@@ -39,8 +39,9 @@ public record Txn(List<Op> ops) {
         private static final Set<String> WRITES = Set.of("set", "cas", "delete", "delete-cas");
 
         /**
-         * Returns whether the operation has a known write verb. If several fields are set, this
-         * method checks only the first one, because only that field is authorized and executed.
+         * Returns whether this operation is a write. An unknown verb does not count as a write. If
+         * several fields are set, this method checks only the first one, because servers authorize
+         * and execute only the first field.
          */
         boolean writes() {
             if (kv != null) {

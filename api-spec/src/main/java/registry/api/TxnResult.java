@@ -13,9 +13,9 @@ import registry.api.json.Json;
 /**
  * The outcome of a transaction. Exactly one of the two fields is null.
  *
- * @param results the objects that the operations read or wrote, in order. The objects are looked up
- *     lazily during iteration instead of being held in memory, because one transaction can read a
- *     large key tree many times.
+ * @param results the objects that the operations read or wrote, in order. Each object is looked up
+ *     only when the iteration reaches it. Holding all results in memory would be too expensive,
+ *     because one transaction can read a large key tree many times.
  */
 public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure> errors) {
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -52,8 +52,8 @@ public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure>
     }
 
     /**
-     * Writes an empty list of tags as null, as Consul does in transaction results and in the UI
-     * endpoints.
+     * A JSON converter for services and checks that replaces an empty tag list with null. Consul
+     * does the same in transaction results and in the responses of its UI endpoints.
      */
     public static final class NullTags extends StdConverter<Object, JsonNode> {
         @Override

@@ -73,7 +73,8 @@ final class AclImporter {
         var ops = new ArrayList<Op<?>>();
         for (JsonNode value : rows) {
             ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
-            // Consul's hash is binary, and the registry computes its own.
+            // Discard Consul's hash, which is in a binary format. The registry computes a new hash
+            // when it stores the object.
             row.remove("Hash");
             ops.add(
                     switch (type) {

@@ -16,7 +16,7 @@ import org.apache.commons.io.function.IOBiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the buckets of a BoltDB file, in which Consul stores its Raft log. The file is a B+ tree:
+ * A reader for BoltDB files. Consul stores its Raft log in this format. The file is a B+ tree:
  * branch pages point to other pages, and leaf pages contain the keys and values. See page.go and
  * db.go in go.etcd.io/bbolt.
  */

@@ -32,8 +32,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     private static final int MAX_SMALL_FILE_BYTES = 1 << 20;
 
     /**
-     * Returns whether the file is a gzipped tar file. The registry's own snapshots have another
-     * format.
+     * Returns whether the file is a gzipped tar file. This check distinguishes Consul's snapshots
+     * from the registry's own snapshots, which use a different format.
      */
     static boolean isArchive(Path file) throws IOException {
         try (InputStream in = unzip(file)) {

@@ -39,8 +39,9 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     }
 
     /**
-     * Opens the data directory. The returned metadata has the index and term of the last log entry,
-     * or those of the snapshot if the log has no later entry.
+     * Opens the data directory. In the result, {@code meta} has the index and term of the last log
+     * entry. If the log has no entry after the snapshot, {@code meta} has the index and term of the
+     * snapshot.
      *
      * @throws IOException if the log is missing, unreadable or in an unsupported format
      */

@@ -40,8 +40,8 @@ public final class ConsulExport {
     private ConsulExport() {}
 
     /**
-     * Converts {@code archive} and writes it to {@code target} in the format of {@code consul
-     * snapshot save}.
+     * Reads a registry snapshot from {@code archive}, and writes it to {@code target} in the format
+     * of {@code consul snapshot save}.
      */
     public static void write(InputStream archive, Path target) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
@@ -115,7 +115,10 @@ public final class ConsulExport {
         return meta.put("ConfigurationIndex", 0).put("Size", size);
     }
 
-    /** Decodes a registry snapshot into the same rows as {@link ConsulState#decode} produces. */
+    /**
+     * Converts a registry snapshot to Consul's rows, and passes the header and each row to {@code
+     * lines}. The output has the same format as that of {@link ConsulState#decode}.
+     */
     public static void decode(InputStream archive, Consumer<JsonNode> lines) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
         lines.accept(ConsulState.line("SnapshotHeader", meta(saved.info(), 0)));
@@ -128,7 +131,7 @@ public final class ConsulExport {
     }
 
     static void writeState(State state, OutputStream stream) throws IOException {
-        // Consul's decoder predates MessagePack's str 8 format.
+        // Do not use MessagePack's str 8 format, because Consul's encoder does not use it either.
         MessagePacker out =
                 new MessagePack.PackerConfig().withStr8FormatSupport(false).newPacker(stream);
         pack(out, Map.of("LastIndex", state.index()));

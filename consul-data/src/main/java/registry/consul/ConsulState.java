@@ -57,7 +57,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Opens and verifies a path for which {@link #isAt} is true.
+     * Opens a Consul snapshot archive or data directory, and verifies its checksums. Use {@link
+     * #isAt} first to check that the path is one of the two.
      *
      * @throws IOException if the data is corrupt or in an unsupported format
      */
@@ -66,8 +67,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Returns the number and size of the rows of each type, and of the commands that follow the
-     * snapshot.
+     * Returns the row count and the total size in bytes for each row type. If the Raft log has
+     * commands after the snapshot, one additional element gives their count and total size.
      */
     default List<StateCodec.Size> sizes() throws IOException {
         var sizes = new TreeMap<String, StateCodec.Size>();
@@ -83,7 +84,10 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                 (a, b) -> new StateCodec.Size(name, a.rows() + 1, a.bytes() + b.bytes()));
     }
 
-    /** Passes the header and each row to {@code lines} as {@code {"Type":…,"Data":…}}. */
+    /**
+     * Decodes the snapshot to JSON, and calls {@code lines} once for the header and once for each
+     * row. Each JSON object has the form {@code {"Type":…,"Data":…}}.
+     */
     default void decode(Consumer<JsonNode> lines) throws IOException {
         lines.accept(line("SnapshotHeader", meta().json()));
         rows((type, value, bytes) -> lines.accept(line(MessageType.title(type), value)));

@@ -4,9 +4,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The types of the rows in Consul's snapshots and of the commands in its log. The ordinal is the
- * type byte that precedes each row or command. The titles match the output of {@code consul
- * snapshot inspect}.
+ * The type of a row in a Consul snapshot, or of a command in Consul's Raft log. The ordinal of a
+ * constant is the type byte that precedes the row or command. The title of a constant is the name
+ * that {@code consul snapshot inspect} prints for the type.
  */
 enum MessageType {
     REGISTER("Register"),
@@ -52,8 +52,8 @@ enum MessageType {
     /**
      * Creates a message type.
      *
-     * @param rows the label that the import report uses for skipped rows of this type. An empty
-     *     string means that the rows are internal to Consul and are not reported.
+     * @param rows the label under which the import report counts skipped rows of this type. Pass an
+     *     empty string for Consul's internal rows, which the report does not mention.
      */
     MessageType(String title, String rows) {
         this.title = title;
@@ -70,7 +70,10 @@ enum MessageType {
         return type == null ? "Unknown(" + number + ")" : type.title;
     }
 
-    /** Counts a row or command that is not imported. */
+    /**
+     * Adds a skipped row or command to the counts in {@code skipped}. Types that are internal to
+     * Consul are not counted.
+     */
     static void countSkipped(int number, Map<String, Integer> skipped) {
         MessageType type = of(number);
         String rows = type == null ? "rows of type " + title(number) : type.rows;

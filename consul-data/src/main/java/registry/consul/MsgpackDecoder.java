@@ -11,9 +11,12 @@ import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessageUnpacker;
 
 /**
- * Decodes Consul's MessagePack into JSON trees with the field names of the HTTP API. Consul encodes
- * strings and byte arrays with the same format. This class decodes KV values and invalid UTF-8 as
- * bytes, and all other such data as strings.
+ * A decoder that converts Consul's MessagePack to JSON trees. The trees have the same field names
+ * as the HTTP API.
+ *
+ * <p>Consul encodes strings and byte arrays in the same format, so the decoder has to infer the
+ * type. The value of a KV entry is always decoded as a byte array. Other data is decoded as a
+ * string if it is valid UTF-8, and as a byte array if it is not.
  */
 final class MsgpackDecoder {
     private static final int MAX_DEPTH = 64;
@@ -25,8 +28,8 @@ final class MsgpackDecoder {
     /**
      * Reads the next value.
      *
-     * @param isKvEntry whether the value is a KV entry. Nested {@code DirEnt} fields are treated as
-     *     KV entries regardless of this flag.
+     * @param isKvEntry whether the value is a KV entry, whose {@code Value} field must be decoded
+     *     as a byte array. A nested field named {@code DirEnt} is always treated as a KV entry.
      */
     static JsonNode read(MessageUnpacker in, boolean isKvEntry) throws IOException {
         return read(in, isKvEntry, 0);

@@ -12,7 +12,7 @@ import org.msgpack.core.MessagePackException;
  * An entry of Consul's Raft log.
  *
  * @param type 0 for a command; the other types are internal to Raft
- * @param chunk the position within a command that spans several entries, or null if the entry is a
+ * @param chunk which part of a large command this entry contains, or null if the entry contains a
  *     whole command
  */
 record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk chunk) {
@@ -25,7 +25,11 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
      * @param part the zero-based number of this chunk
      */
     record Chunk(long command, long part, long parts) {
-        /** Parses a protobuf message whose first three fields are integers. */
+        /**
+         * Parses the {@code Extensions} field of a log entry. The field contains a protobuf message
+         * whose first three fields are the command ID, the number of this chunk and the total
+         * number of chunks.
+         */
         static Chunk of(byte[] extensions) throws IOException {
             var in = CodedInputStream.newInstance(extensions);
             var fields = new long[4];

@@ -46,8 +46,9 @@ import registry.server.session.SessionTable;
 import registry.server.state.State;
 
 /**
- * Converts the state to the rows of a Consul 1.9.8 snapshot. Rows consist of maps, lists, strings,
- * bytes, numbers and booleans, and include unset fields.
+ * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps,
+ * lists, strings, byte arrays, numbers and booleans. As in Consul's own snapshots, a row also
+ * contains the fields that are not set.
  */
 record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     private static final String CONSUL = "consul";
@@ -194,9 +195,9 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     /**
      * Converts a service.
      *
-     * @param byAgent whether an agent registered the service. If such a service has no tagged
-     *     addresses, it is exported with an empty map instead of null, because Consul agents always
-     *     send a map.
+     * @param byAgent whether an agent registered the service. Consul agents always send a map of
+     *     tagged addresses. A service without tagged addresses is therefore exported with an empty
+     *     map if this flag is true, and with null otherwise.
      */
     private static Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);
@@ -212,7 +213,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     }
 
     /**
-     * Returns all fields of Consul's proxy struct, with the registered values where they are set.
+     * Converts the service's proxy settings to Consul's proxy struct. Fields that the registration
+     * did not set get their zero values.
      */
     private static Object proxy(NodeService service) {
         ObjectNode proxy = PROXY.deepCopy();

@@ -26,8 +26,8 @@ import registry.server.TestServer;
 /** Tests that importing and then exporting a snapshot reproduces the rows that Consul wrote. */
 class ConsulExportTest {
     /**
-     * Row types that servers generate themselves, and that a snapshot therefore does not have to
-     * contain.
+     * The row types that the comparison ignores. Consul servers generate these rows themselves, so
+     * an exported snapshot does not have to reproduce them.
      */
     private static final List<MessageType> SERVER_GENERATED_TYPES =
             List.of(

@@ -19,8 +19,8 @@ import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /**
- * Access to the snapshots, data directories and HTTP responses recorded from Consul 1.9.8. See the
- * README in their directory.
+ * Helpers for reading the test data that was recorded from Consul 1.9.8: snapshots, data
+ * directories and HTTP responses. See the README in {@code src/test/resources/consul}.
  */
 final class ConsulFiles {
     private static final Path DIRECTORY = Path.of("src/test/resources/consul");
@@ -71,9 +71,9 @@ final class ConsulFiles {
     }
 
     /**
-     * Normalizes a response in place. Removes {@code ModifyIndex}, because an import changes it on
-     * purpose. Converts {@code Flags} to floating point, because the recorded values were rounded
-     * to floating point.
+     * Normalizes a response in place so that it can be compared with a recorded response. {@code
+     * ModifyIndex} is removed, because an import intentionally changes it. {@code Flags} is
+     * converted to a double, because the recording stored it with only that precision.
      */
     static JsonNode comparable(JsonNode response) {
         for (JsonNode child : response) {

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Fuzz tests for the import. A corrupt file must either be read or fail with an {@code IOException}
- * that has a message.
+ * Fuzz tests that import randomly corrupted files. Each import must either succeed or throw an
+ * {@code IOException} with a message.
  */
 class DamagedDataTest {
     private static final int ROUNDS = Integer.getInteger("registry.property.damages", 150);

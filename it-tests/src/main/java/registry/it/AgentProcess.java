@@ -77,10 +77,12 @@ public final class AgentProcess implements AutoCloseable {
         }
 
         /**
-         * Enables ACLs with the default policy {@code deny}.
+         * Enables ACLs with the default policy {@code deny}, and configures one token. {@link
+         * AgentProcess#client} sends this token with its requests.
          *
-         * @param tokenType a key of {@code acl.tokens}, such as {@code initial_management}
-         * @param secret the token's secret ID, which {@link AgentProcess#client} also sends
+         * @param tokenType the name of the setting under {@code acl.tokens}, such as {@code
+         *     initial_management}
+         * @param secret the token's secret ID
          */
         public Builder denyByDefault(String tokenType, String secret) {
             var acl = new LinkedHashMap<String, Object>();
@@ -119,7 +121,10 @@ public final class AgentProcess implements AutoCloseable {
             return this;
         }
 
-        /** Sets a command prefix, such as {@link Sandbox#commandPrefix}. */
+        /**
+         * Sets the arguments to put before the agent's command line. For example, {@link
+         * Sandbox#commandPrefix} runs the agent in a sandbox.
+         */
         public Builder commandPrefix(List<String> args) {
             prefix = List.copyOf(args);
             return this;
@@ -149,7 +154,9 @@ public final class AgentProcess implements AutoCloseable {
             return this;
         }
 
-        /** Prepares the agent without starting it. */
+        /**
+         * Writes the agent's configuration file and returns the agent without starting its process.
+         */
         public AgentProcess prepare() {
             return new AgentProcess(this);
         }
@@ -292,8 +299,9 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /**
-     * Returns whether the agent is ready. A ready agent knows the leader, and its node in the
-     * catalog has a {@code serfHealth} check and at least one passing check.
+     * Returns whether the agent is ready. An agent is ready when it knows the leader and the
+     * catalog has a {@code serfHealth} check for its node. In addition, at least one check of that
+     * node must be passing.
      */
     public boolean isReady() {
         try {
@@ -429,8 +437,8 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /**
-     * Returns the temporary directory that contains the agent's configuration file and log. It is
-     * deleted on {@link #close}.
+     * Returns the temporary directory that contains the agent's configuration file and log. {@link
+     * #close} deletes this directory.
      */
     public Path directory() {
         return directory;

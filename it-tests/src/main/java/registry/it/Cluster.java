@@ -130,7 +130,10 @@ public final class Cluster implements AutoCloseable {
             }
         }
 
-        /** Prepares all nodes without starting them. */
+        /**
+         * Creates the network and the configuration of every node, and returns the cluster without
+         * starting any agent.
+         */
         public Cluster prepare() {
             int size = servers + later + clients;
             var cluster = new Cluster(onLoopback ? null : openNetwork(size));
@@ -246,7 +249,10 @@ public final class Cluster implements AutoCloseable {
         return server ? setup.with("autopilot", Map.of("server_stabilization_time", "0s")) : setup;
     }
 
-    /** Creates the node on its host, with {@code portOffset} added to its HTTP and DNS ports. */
+    /**
+     * Creates a node at the given address without starting it. The node's HTTP and DNS ports are
+     * the default ports plus {@code portOffset}.
+     */
     private Node createNode(
             AgentProcess.Builder setup,
             String name,
@@ -391,7 +397,10 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** Blocks until there is a {@link #leader} and returns it. */
+    /**
+     * Blocks until a majority of the servers agree on a leader, and returns that leader. See {@link
+     * #leader}.
+     */
     public Node awaitLeader() {
         return Awaitility.await()
                 .pollDelay(Duration.ZERO)

@@ -27,9 +27,10 @@ final class DelayLine implements AutoCloseable {
     }
 
     /**
-     * Creates the two devices and starts forwarding.
+     * Creates the two TAP devices and starts forwarding frames between them.
      *
-     * @param namespace the file of the network namespace in which to create the devices
+     * @param namespace the path of the network namespace in which to create the devices, such as
+     *     {@code /run/netns/NAME}
      */
     static DelayLine open(Path namespace, String firstDevice, String secondDevice)
             throws IOException {

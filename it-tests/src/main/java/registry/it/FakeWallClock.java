@@ -16,9 +16,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A wall clock for a child process that can be moved forward or backward while the process runs.
- * Monotonic clocks are not affected. Requires a C compiler to build the {@code LD_PRELOAD} library
- * from {@code clock.c}.
+ * An adjustable wall clock for a child process. A test can move the clock forward or backward while
+ * the process runs. Monotonic clocks are not affected. This class needs a C compiler to build its
+ * {@code LD_PRELOAD} library from {@code clock.c}.
  */
 final class FakeWallClock implements AutoCloseable {
     private final Path library;

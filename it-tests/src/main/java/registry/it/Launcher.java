@@ -109,7 +109,8 @@ public final class Launcher {
                 try (var in = process.getOutputStream()) {
                     in.write(stdin.getBytes(StandardCharsets.UTF_8));
                 } catch (IOException ignored) {
-                    // A command that does not read its input may already have exited.
+                    // The write fails if the command has already exited without reading its input.
+                    // That is not an error.
                 }
                 if (!process.waitFor(30, TimeUnit.SECONDS)) {
                     process.destroyForcibly();

@@ -37,10 +37,12 @@ final class NamespaceSockets implements AutoCloseable {
     private final int port;
 
     /**
-     * Enters the namespace and starts the proxy on a free port of the host's 127.0.0.1.
+     * Enters the namespace and starts the proxy. The proxy listens on a free port of 127.0.0.1
+     * outside the namespace.
      *
-     * @param namespace the file of the network namespace
-     * @param port the port of 127.0.0.1 inside the namespace to which the proxy forwards
+     * @param namespace the path of the network namespace, such as {@code /run/netns/NAME}
+     * @param port the destination port. The proxy forwards connections to this port of 127.0.0.1
+     *     inside the namespace.
      */
     NamespaceSockets(Path namespace, int port) throws IOException {
         this.port = port;

@@ -155,8 +155,9 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * Returns a prefix that runs a command in the network namespace of this address. It creates no
-     * extra process and keeps the host's mounts.
+     * Returns the arguments to put before a command to run it in the network namespace of the given
+     * address. The command runs without an intermediate process, and it sees the same mounts as
+     * this JVM.
      */
     List<String> commandPrefix(String address) {
         return List.of("nsenter", "--net=" + namespaceFile(address));

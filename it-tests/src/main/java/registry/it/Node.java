@@ -62,7 +62,9 @@ public final class Node {
         return server;
     }
 
-    /** Returns a client for the agent's HTTP API. Network faults do not affect it. */
+    /**
+     * Returns a client for the agent's HTTP API. Injected network faults do not affect this client.
+     */
     public RegistryClient client() {
         return agent.client();
     }
@@ -133,7 +135,7 @@ public final class Node {
         }
     }
 
-    /** Leaves the cluster gracefully and blocks until the process has exited. */
+    /** Runs {@code registry leave} against this node, and blocks until the agent has exited. */
     public void leave() {
         cli("leave");
         agent.awaitExit(Duration.ofSeconds(20));
@@ -155,7 +157,10 @@ public final class Node {
         }
     }
 
-    /** Opens a UDP socket that is connected to the agent's DNS port. The caller closes it. */
+    /**
+     * Opens a UDP socket that is connected to the agent's DNS port. The caller must close the
+     * socket.
+     */
     public DatagramSocket openDnsSocket() throws IOException {
         DatagramChannel channel =
                 sockets == null ? DatagramChannel.open() : sockets.openDatagramChannel();
@@ -219,7 +224,8 @@ public final class Node {
     }
 
     /**
-     * Replaces this node's data directory with a copy of another's. Neither agent may be writing.
+     * Replaces this node's data directory with a copy of the data directory of {@code source}. This
+     * node must be stopped, and {@code source} must not write during the copy.
      */
     public void copyDataFrom(Node source) {
         wipe();
@@ -262,8 +268,9 @@ public final class Node {
     }
 
     /**
-     * Sets the offset of this node's wall clock from the real time, which may be negative. Takes
-     * effect immediately. Requires {@link Cluster.Builder#clocks}.
+     * Shifts this node's wall clock so that it differs from the real time by {@code offset}. A
+     * negative offset sets the clock back. The change takes effect immediately. Requires {@link
+     * Cluster.Builder#clocks}.
      */
     public void setClock(Duration offset) {
         if (clock == null) {

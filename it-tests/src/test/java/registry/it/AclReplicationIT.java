@@ -92,9 +92,9 @@ final class AclReplicationIT {
 
             primary.kill();
             await().atMost(TIMEOUT).until(() -> status(secondary).contains("LastErrorMessage"));
-            // Unknown tokens must be denied while the primary datacenter is down. In this
-            // situation, Consul would grant every permission to the first request with any secret
-            // ID.
+            // Unknown tokens must be denied while the primary datacenter is down. Consul differs
+            // here: it grants every permission to the first request that presents an unknown
+            // secret ID.
             assertThat(send(secondary, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
             assertThat(send(secondary, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
             String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";

@@ -26,9 +26,10 @@ import registry.common.tls.TlsFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Runs each step of the TLS and gossip encryption guides on a real server. At each step, peers
- * without the gossip key must get exactly the access that the server's startup log reports. A
- * client agent with the matching configuration must keep working.
+ * Tests who may connect to a server's RPC port at each step of the TLS and gossip encryption
+ * guides. The server logs at startup what access it gives to peers that lack the gossip key. The
+ * test verifies that such peers get exactly that access. It also verifies that a client agent that
+ * follows the same guide keeps working.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class AdmissionIT {
@@ -41,13 +42,16 @@ final class AdmissionIT {
     private static Certificates certificates;
 
     /**
-     * A test case: the configuration of both agents, and the access that peers are expected to get
-     * on the server's RPC port. The access is {@code server}, {@code client} or {@code rejected}.
+     * A test case. It has the configurations of a server and a client agent, and the expected
+     * access to the server's RPC port for two kinds of peer. Each expected access is one of {@code
+     * server}, {@code client} and {@code rejected}.
      *
      * @param server the server's settings in addition to {@code encrypt}
      * @param client the client agent's settings in addition to {@code encrypt}
-     * @param unauthenticated the access of a peer that has neither the gossip key nor a certificate
-     * @param clientCertificateOnly the access of a peer that has only a client certificate
+     * @param unauthenticated the expected access for a peer that has neither the gossip key nor a
+     *     certificate
+     * @param clientCertificateOnly the expected access for a peer that has a client certificate but
+     *     not the gossip key
      */
     private record Recipe(
             String name,

@@ -21,7 +21,10 @@ record AllowedDifference(String id, Kind kind, String reason) {
 
     /** The accepted categories of differences. */
     enum Kind {
-        /** An error text from Go's standard library. Only its fixed prefix is reproduced. */
+        /**
+         * A text that Consul gets from a Go library, such as a parser's error message. If the text
+         * has a fixed prefix, the registry reproduces only that prefix.
+         */
         GO_TEXT("go-text"),
         /**
          * A bug in Consul: it crashes, drops the connection, does unbounded work or resets {@code
@@ -36,7 +39,7 @@ record AllowedDifference(String id, Kind kind, String reason) {
         NEWER("newer"),
         /** Additional information that Consul does not return. */
         ADDED("added"),
-        /** A text or header that no client reads. */
+        /** A message or header that clients do not depend on. */
         UNREAD("unread"),
         /** An unimplemented feature. The entry's reason names the feature. */
         ABSENT("absent");

@@ -43,7 +43,7 @@ public final class Browser implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The key codes of the keys that do not produce text. */
+    /** The key codes of the supported special keys, by key name. */
     private static final Map<String, Integer> KEY_CODES =
             Map.of("Enter", 13, "Escape", 27, "Tab", 9);
 
@@ -207,7 +207,10 @@ public final class Browser implements AutoCloseable {
         awaitTrue(find(selector, text) + " !== undefined");
     }
 
-    /** Waits until the texts of the matching elements, with whitespace collapsed, are as given. */
+    /**
+     * Waits until the elements that match the selector have exactly the expected texts, in order.
+     * Whitespace in the elements' texts is collapsed before the comparison.
+     */
     public void awaitTexts(String selector, String... expected) {
         await().atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(20))
@@ -336,7 +339,8 @@ public final class Browser implements AutoCloseable {
         if (!process.waitFor(TIMEOUT.toSeconds(), SECONDS)) {
             process.destroyForcibly().waitFor();
         }
-        // JUnit warns about a symbolic link that points outside of its temporary directory.
+        // Delete this symbolic link, which Chromium creates. It points outside the temporary
+        // directory, so JUnit would log a warning during cleanup.
         Files.deleteIfExists(profile.resolve("SingletonSocket"));
     }
 }

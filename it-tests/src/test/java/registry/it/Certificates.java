@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A CA certificate, and the certificates and keys of a server and of the CLI, as created by {@code
- * registry tls}.
+ * The files that {@code registry tls} creates: the CA certificate, a certificate and key for a
+ * server, and a certificate and key for the CLI.
  */
 public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cliKey) {
-    /** Creates the CA and both certificates in {@code directory}. */
+    /** Creates a CA, a server certificate and a CLI certificate in {@code directory}. */
     public static Certificates in(Path directory) {
         create(directory, "ca create");
         create(directory, "cert create -server");

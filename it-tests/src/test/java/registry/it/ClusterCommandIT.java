@@ -193,8 +193,9 @@ final class ClusterCommandIT {
     }
 
     /**
-     * Verifies cleanup in two cases. In the first, the parent process is killed while another
-     * process keeps standard input open. In the second, the command itself is killed.
+     * Verifies that {@code registry test-cluster} cleans up after SIGKILL in two cases. In the
+     * first case, its parent process is killed but its standard input stays open. In the second
+     * case, the {@code test-cluster} process itself is killed.
      */
     @Test
     void cleansUpAfterSigkill() throws Exception {

@@ -32,9 +32,10 @@ final class ConfigurationIT {
     }
 
     /**
-     * Uses the configuration with which Consul's client library starts its test agent, plus a
-     * second file that is initially empty. The test later replaces the second file, using the same
-     * file mode as Puppet.
+     * Starts an agent with the configuration that Consul's client library uses for its test agents.
+     * The agent also loads a second file, which is initially empty. The test then replaces that
+     * file with a service definition and expects an automatic reload. The new file has mode 0664,
+     * as files written by Puppet do.
      */
     @Test
     void startsWithTestConfigurationOfConsulClientLibrary() throws Exception {

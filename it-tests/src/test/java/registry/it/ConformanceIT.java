@@ -26,11 +26,13 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Replays several hundred calls recorded from Consul 1.9.8 and compares the status, headers,
- * structure, values and index changes of the responses. The calls run once, in order, and each is
- * reported as a separate test. A difference is accepted if {@code allow.txt} lists it. To keep that
- * file up to date, the test also fails if a listed call no longer differs, unless the entry has the
- * kind {@code lags}.
+ * Replays several hundred calls that were recorded from Consul 1.9.8, and compares the registry's
+ * responses with Consul's. The comparison covers the status, headers, structure, values and index
+ * changes. The calls run once, in order, and each is reported as a separate test.
+ *
+ * <p>A call may differ from Consul only if {@code allow.txt} lists it. To keep that file up to
+ * date, a listed call also fails if it no longer differs. Entries of the kind {@code lags} are
+ * exempt from this rule, because those differences depend on timing.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class ConformanceIT {
@@ -70,8 +72,9 @@ final class ConformanceIT {
     private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
 
     /**
-     * The response fields that Consul 1.9.8 does not have: {@code Since}, and fields from later
-     * Consul versions.
+     * A pattern for the differences to ignore because they only report a field that Consul 1.9.8
+     * does not return. The registry adds {@code Since}, and the other fields come from later Consul
+     * versions.
      */
     private static final Pattern ADDED_FIELDS =
             Pattern.compile("\\.(Since|consul-version|SecretID): unexpected \\(");
@@ -89,18 +92,20 @@ final class ConformanceIT {
     private enum Via {
         HTTP,
         /**
-         * Through a client agent that is connected to a single server. The calls on this route
-         * include the blocking queries, which take twenty seconds.
+         * The route through a client agent that is connected to a single server. This route also
+         * replays the blocking queries, which take twenty seconds.
          */
         CLIENT,
         HTTPS,
         UNIX,
-        /** Through the agents of three datacenters. */
+        /**
+         * The route for cross-datacenter calls, which are sent to the agents of three datacenters.
+         */
         WAN;
 
         /**
-         * Returns the call groups to replay. DNS and CLI calls are not repeated for each HTTP
-         * transport.
+         * Returns the groups of calls to replay on this route. The HTTPS and Unix socket routes
+         * skip the DNS, CLI and ACL calls, which the plain HTTP route already covers.
          */
         List<String> groups() {
             return switch (this) {
@@ -179,13 +184,15 @@ final class ConformanceIT {
      */
     private static void replay(Path responses, Via via) throws Exception {
         Path directory = responses.getParent();
-        // Usage texts contain the name under which the command was invoked.
+        // Invoke the CLI through a symlink named "consul". Usage messages contain the command's
+        // name, and they must match the recorded messages.
         Path consul = Files.createSymbolicLink(directory.resolve("consul"), Launcher.registry());
         if (via == Via.WAN) {
             replayAcrossDatacenters(directory, consul, responses);
             return;
         }
-        // The comparison treats all ports in this range as equal.
+        // Choose ports from the range that the recording used. The comparison ignores differences
+        // between two numbers in this range.
         int[] ports = Ports.freeBetween(28_000, 29_999, 11);
         var setup =
                 AgentProcess.agent()
@@ -306,8 +313,8 @@ final class ConformanceIT {
                         .with("retry_join", localServers)
                         .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
-            // The servers reach dc3 through 127.0.43.200. At that address, datacenters.py runs a
-            // proxy that adds latency.
+            // The address 127.0.43.200 belongs to a proxy that datacenters.py runs. The proxy
+            // forwards to the server of dc3 and adds latency.
             setup.with("bootstrap_expect", localServers.size())
                     .with(
                             "retry_join_wan",

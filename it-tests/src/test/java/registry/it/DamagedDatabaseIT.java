@@ -90,8 +90,9 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * Verifies that no server modifies its database when the databases of all servers are damaged.
-     * Restoring two of the databases must then recover all data.
+     * Damages the databases of all servers, and verifies that the servers wait for a leader instead
+     * of replacing their databases. Then undoes the damage on two servers, and verifies that all
+     * servers have the data again.
      */
     private static void assertNoDataLossWhenAllServersAreDamaged(Cluster cluster) throws Exception {
         List<Node> servers = cluster.servers();
@@ -185,8 +186,8 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * A background client that writes through an undamaged server. It verifies that the undamaged
-     * server keeps reporting the damaged node's check as passing.
+     * A client that continuously writes keys through an undamaged server. After each write, it also
+     * verifies that this server still reports the damaged node's check as passing.
      */
     private static final class BackgroundClient implements AutoCloseable {
         private final Node node;

@@ -20,10 +20,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests that data directories written by earlier versions can be opened without data loss. Each
- * fixture under {@code data/} contains the data directories of a server and a client agent that
- * were killed. It also contains their API responses from before the kill. When the storage format
- * changes, run {@code dev/keep-data.sh} to add a fixture. Never remove a fixture.
+ * Tests that the current version opens data directories from earlier versions without losing data.
+ * Each fixture under {@code data/} was created by killing a server and a client agent. The fixture
+ * contains their data directories and the API responses that they returned before they were killed.
+ *
+ * <p>When the storage format changes, run {@code dev/keep-data.sh} to add a fixture. Never remove a
+ * fixture.
  */
 final class EarlierDataIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -31,8 +33,8 @@ final class EarlierDataIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
-     * The API paths to read from the server, each with the field that identifies an element of its
-     * response.
+     * The API paths whose responses the test compares. Each path maps to the field that identifies
+     * an element of the response array, or to an empty string if the response is not an array.
      */
     private static final Map<String, String> READS =
             new TreeMap<>(
@@ -87,7 +89,9 @@ final class EarlierDataIT {
         if (recorded instanceof ObjectNode object) {
             for (var field : object.properties()) {
                 if (field.getKey().equals("Since")) {
-                    continue; // An agent learns this field from the catalog only after startup.
+                    continue; // Do not compare this field. A restarted agent lacks it until the
+                              // agent has synced with the
+                    // catalog.
                 }
                 String fieldPath = path + "." + field.getKey();
                 assertThat(current.has(field.getKey())).as(fieldPath).isTrue();

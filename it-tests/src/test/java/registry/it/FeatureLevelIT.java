@@ -53,8 +53,8 @@ final class FeatureLevelIT {
             makeLeader(s1, "s1");
             awaitRecordedLevels("s1=100, s2=100, s3=100", s1, s2, s3);
 
-            // A server that was rolled back to the older build still follows the newer leader. It
-            // only prevents the new feature from being used.
+            // Roll s3 back to the older build. It must still replicate from the leader, which runs
+            // the newer build. The only effect is that the cluster cannot use the new feature.
             restart(s3, older);
             awaitRecordedLevels("s1=100, s2=100, s3=\\d{1,2}", s1);
             assertThat(put(s1, "/v1/trial/a"))
@@ -167,7 +167,8 @@ final class FeatureLevelIT {
     }
 
     /**
-     * Copies the distribution, adds the trial feature to its server jar, and returns its launcher.
+     * Creates a copy of the distribution whose server jar also contains {@code TrialFeature}.
+     * Returns the path of {@code bin/registry} in the copy.
      */
     private Path buildWithTrialFeature() throws IOException {
         Path home = tmp.resolve("newer");

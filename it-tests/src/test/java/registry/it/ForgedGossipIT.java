@@ -21,8 +21,8 @@ final class ForgedGossipIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     /**
-     * How long the test observes the cluster. This exceeds the longest delay before a forged record
-     * takes effect.
+     * How long the cluster must keep working after it has received the forged records. If a forged
+     * record had any effect, the effect would appear within this time.
      */
     private static final Duration OBSERVATION = Duration.ofSeconds(3);
 
@@ -100,7 +100,10 @@ final class ForgedGossipIT {
         return Json.tree(agent.client().get(path, TIMEOUT).body());
     }
 
-    /** Returns the record of a server whose RPC port is closed. */
+    /**
+     * Returns a forged gossip record for a server. The record advertises an RPC port on which no
+     * process listens.
+     */
     private static Map<String, Object> serverRecord(
             String name,
             String nodeId,

@@ -249,8 +249,9 @@ final class FuzzInputs {
     }
 
     /**
-     * Returns a recorded request whose body is truncated or has random bytes overwritten. A body
-     * that may contain an address to connect to is only truncated.
+     * Returns a recorded request with a corrupted body. The body is either truncated or has some
+     * bytes replaced with random values. If the body may contain the address of a check, it is
+     * always truncated. Replacing bytes could make the agent connect to another host.
      */
     private Input cutOrFlippedBody() {
         Seed seed = seedWithJson();

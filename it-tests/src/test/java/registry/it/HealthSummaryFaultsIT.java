@@ -47,7 +47,10 @@ final class HealthSummaryFaultsIT {
     private static Browser browser;
     private static HttpServer backend;
 
-    /** The body of the 503 response from the backend of shop-1, or empty while it is healthy. */
+    /**
+     * The error text that the backend of shop-1 returns with status 503. If the text is empty, the
+     * backend responds successfully.
+     */
     private static volatile String backendError = "";
 
     /** The latch that blocks the backend's responses, or null if they are not blocked. */

@@ -74,8 +74,8 @@ final class HostSettingsIT {
     }
 
     /**
-     * A script that records its environment, resource limits and signal masks, except for variables
-     * that differ in every process.
+     * A script that writes its own environment variables, resource limits and signal masks to a
+     * file. It omits the variables that the shell itself sets, such as {@code PWD}.
      */
     private static final String PROBE =
             """
@@ -92,9 +92,9 @@ final class HostSettingsIT {
         Path wrapper =
                 script(
                         "starter",
-                        // Record the expected settings with the default handling of SIGHUP and
-                        // SIGINT. The launcher restores that default even if it is started under
-                        // nohup.
+                        // Run the probe once to record the expected settings. Reset SIGHUP and
+                        // SIGINT to their default handling for this run. Script checks always get
+                        // the default handling, even if the agent was started under nohup.
                         "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT %s %s/wanted\nexec %s \"$@\"\n"
                                 .formatted(probe, directory, consul));
         var check =

@@ -12,7 +12,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 
-/** Verifies that a hung test disk blocks writes and is always released. */
+/**
+ * Tests that a frozen {@code CrashableDisk} blocks writes, and that the disk is thawed and removed
+ * if the test JVM is killed.
+ */
 final class HungDiskIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

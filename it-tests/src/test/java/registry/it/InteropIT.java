@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the unmodified Java client libraries that Maven can download against an agent with ACLs
- * enabled. {@code make interop} covers the remaining clients.
+ * Tests unmodified third-party Java clients against an agent with ACLs enabled. This test covers
+ * only client libraries that Maven can download. {@code make interop} covers the remaining clients.
  */
 final class InteropIT {
     private static final List<String> CLIENTS = List.of("kiwiproject", "ecwid", "vertx");
@@ -35,7 +35,8 @@ final class InteropIT {
         try {
             assertThat(run.waitFor(5, MINUTES)).as("script exited").isTrue();
         } finally {
-            // The script stops its agent when it is terminated.
+            // Send SIGTERM instead of SIGKILL, so that the script can stop the agent that it
+            // started.
             run.destroy();
         }
         String log = Files.readString(output, UTF_8);

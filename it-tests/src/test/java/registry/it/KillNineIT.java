@@ -76,7 +76,10 @@ final class KillNineIT {
         }
     }
 
-    /** Registers TTL, script and TCP checks, and returns their states once these are stable. */
+    /**
+     * Registers TTL, script and TCP checks, and waits until the script and TCP checks have reported
+     * their first results. Returns the state of each check by check ID.
+     */
     private static Map<String, CheckState> registerChecks(AgentProcess agent) throws Exception {
         register(
                 agent,

@@ -80,7 +80,8 @@ class KubernetesIT {
         kubelet = network.addresses().getFirst();
         publishAddresses();
 
-        // The pods' user may be unable to read the source tree.
+        // Copy the entry point and the distribution to a world-readable directory. The pods run as
+        // a different user, who may be unable to read the source tree.
         Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
         Files.copy(ENTRYPOINT, directory.resolve("entrypoint.sh"));
         run("cp", "-a", Launcher.home().toString(), directory.resolve("image").toString());
@@ -139,7 +140,8 @@ class KubernetesIT {
             assertThat(staleRead(name)).as("data on a pod that is ready").isEqualTo(name);
         }
 
-        // Lost quorum. The remaining pod is not ready, but is alive and serves stale data.
+        // Lose quorum by deleting all pods but one. The remaining pod must fail its readiness
+        // probe, pass its liveness probe, and still serve stale reads.
         eventually(() -> assertThat(resolveOwnName(first)).isEqualTo(pods.get(first).address()));
         for (String name : podNames.subList(1, podNames.size())) {
             delete(name);
@@ -225,8 +227,8 @@ class KubernetesIT {
         process.destroy();
         assertThat(process.waitFor(TIMEOUT)).as("%s exits on SIGTERM", name).isTrue();
         assertThat(process.exitValue()).isZero();
-        // Like the address of a deleted pod, the old address drops packets instead of refusing
-        // connections.
+        // Take the pod's network interface down. Packets to the old address are then dropped
+        // instead of refused, as they are after Kubernetes deletes a pod.
         var removeAddress = new ArrayList<>(network.commandPrefix(pods.remove(name).address()));
         removeAddress.addAll(List.of("ip", "link", "set", "eth0", "down"));
         run(removeAddress.toArray(String[]::new));

@@ -79,8 +79,9 @@ class LauncherIT {
         Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
         Map<String, String> path =
                 Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
-        // The fake Java 17 is /bin/false, which prints nothing. If the launcher skips it, then
-        // either a newer Java prints its version or the launcher reports that it found none.
+        // The fake Java 17 is /bin/false, which prints nothing. Any output therefore shows that
+        // the launcher skipped it. The output is either the version of a newer Java, or an error
+        // that no suitable Java was found.
         Result result = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
         assertThat(result.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
     }
@@ -136,8 +137,9 @@ class LauncherIT {
     }
 
     /**
-     * A fake {@code java} executable. It creates an orphan process, waits until the orphan is
-     * reaped, and then expects PID 1 to forward SIGTERM.
+     * A script that stands in for the {@code java} executable. It creates an orphan process and
+     * waits until PID 1 has reaped the orphan. It then sends SIGTERM to PID 1, and exits with code
+     * 7 when PID 1 forwards the signal.
      */
     private static final String ORPHANS =
             """

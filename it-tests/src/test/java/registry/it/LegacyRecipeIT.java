@@ -63,8 +63,9 @@ final class LegacyRecipeIT {
             """;
 
     /**
-     * A command that prints the number of packets without a route. The sandbox has no default
-     * route, so this counts attempts to reach external hosts.
+     * A command that prints how many outgoing packets were dropped because there was no route. The
+     * sandbox has no default route, so every attempt to reach an external host increases this
+     * number.
      */
     private static final String PACKETS_WITHOUT_ROUTE =
             "awk '/^Ip:/ && !c {for (i = 1; i <= NF; i++) if ($i == \"OutNoRoutes\") c = i; next} /^Ip:/ {print $c}' /proc/net/snmp";
@@ -104,7 +105,8 @@ final class LegacyRecipeIT {
         install("/usr/local/bin/service", SERVICE, "755");
         sh("rm -rf /etc/consul.d");
         install("/etc/consul.d/web.json", WEB_JSON, "644");
-        // The sandbox's overlay only hides these directories. They are not deleted from the host.
+        // This command does not delete the directories from the host, because the sandbox mounts
+        // an overlay file system on /tmp and /etc.
         sh("rm -rf /tmp/consul /etc/haproxy && mkdir /etc/haproxy");
         sh("ln -sf " + Launcher.registry() + " /usr/local/bin/consul");
         Process web =

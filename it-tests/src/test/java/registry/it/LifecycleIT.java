@@ -36,7 +36,8 @@ final class LifecycleIT {
             put(agent, "/v1/kv/before", "the end");
             agent.signal("TERM");
             assertThat(agent.awaitExit(TIMEOUT)).isZero();
-            // A standalone server must keep its data when it is reconfigured for a future cluster.
+            // Change bootstrap_expect and the datacenter, as an operator would before adding more
+            // servers. The standalone server must keep its data.
             agent.reconfigure("bootstrap_expect", 3);
             agent.reconfigure("datacenter", "dc2");
             agent.restart();
@@ -73,7 +74,8 @@ final class LifecycleIT {
      */
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
-        // The transport for each datacenter starts its own pair of these threads.
+        // Each of these threads must exist only once. The agent starts another pair for each
+        // remote datacenter that it connects to.
         assertThat(ProcessStats.threadNames(agent.pid()))
                 .containsOnlyOnce("transport-timer", "rpc-timer");
         assertThat(ProcessStats.listeningPorts(agent.pid()))
@@ -276,8 +278,8 @@ final class LifecycleIT {
             new ProcessBuilder(Launcher.registry().toString(), "version").start().waitFor();
             best = Math.min(best, System.nanoTime() - startNanos);
         }
-        // The target is 50 ms on an idle host. Starting a JVM unnecessarily would take about ten
-        // times as long.
+        // The command should take about 50 ms on an idle host. If the launcher started a JVM just
+        // to print the version, the command would take about ten times as long.
         assertThat(Duration.ofNanos(best)).isLessThan(Duration.ofMillis(200));
     }
 

@@ -40,8 +40,8 @@ final class RandomCallsIT {
     }
 
     /**
-     * Compares new random call sequences. If this test prints a failing sequence, add it unchanged
-     * to {@code sequences.txt}.
+     * Compares the registry with Consul on call sequences that are generated from new seeds. If
+     * this test prints a failing sequence, add that sequence unchanged to {@code sequences.txt}.
      */
     @Tag("soak")
     @Test

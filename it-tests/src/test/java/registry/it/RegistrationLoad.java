@@ -28,9 +28,9 @@ final class RegistrationLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
     /**
-     * The number of distinct names that each thread uses as KV keys and service IDs. A thread
-     * cycles through its names, and each write stores a higher sequence number than the previous
-     * one.
+     * The number of distinct names that each thread uses as KV keys and service IDs. After a thread
+     * has used all of its names, it starts again with the first and overwrites each object with a
+     * higher sequence number.
      */
     private static final int NAMES_PER_THREAD = 60;
 
@@ -112,8 +112,9 @@ final class RegistrationLoad implements AutoCloseable {
     }
 
     /**
-     * Returns the currently stored numbers. A local service counts only if it is also in the
-     * catalog.
+     * Returns the sequence number that is currently stored in each object, with the same map keys
+     * as {@code lastAcknowledged}. A service that was registered through the agent API is included
+     * only if it exists both on the agent and in the catalog.
      */
     private Map<String, Integer> present() throws IOException, InterruptedException {
         var present = new ConcurrentHashMap<String, Integer>();

@@ -17,8 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests reloading the configuration directory. Unchanged definitions are not rewritten, and an
- * invalid file leaves the running configuration unchanged.
+ * Tests how an agent reloads its configuration directory. A reload must not modify the catalog
+ * entries of unchanged services and checks. If a file is invalid, the agent must keep its running
+ * configuration.
  */
 final class ReloadIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -139,7 +140,8 @@ final class ReloadIT {
     }
 
     /**
-     * Returns the only instance of a service in the catalog, or a missing node if there is none.
+     * Returns the first catalog instance of a service. Returns Jackson's {@code MissingNode} if the
+     * service has no instances.
      */
     private JsonNode instance(String service) throws Exception {
         return get("/v1/catalog/service/" + service).path(0);

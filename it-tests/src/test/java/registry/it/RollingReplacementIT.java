@@ -276,11 +276,12 @@ final class RollingReplacementIT {
     }
 
     /**
-     * Replaces one of the given nodes with a new host. The new host keeps only the node name and
-     * the address of the HTTP API, because the test uses that address to reach it.
+     * Replaces one of the given nodes with a new host. The new host has an empty data directory and
+     * a new bind address, but keeps the node name. It also keeps the HTTP address, so that the test
+     * can still reach the agent.
      *
-     * <p>The method chooses the node that was replaced least recently. This rotation is necessary
-     * because the health summary reports a node as flapping after three replacements in a minute.
+     * <p>The method chooses the node that was replaced least recently. If the same node were
+     * replaced three times in a minute, the health summary would report it as flapping.
      */
     private void replaceHost(List<Node> nodes) throws IOException {
         Node node = replacementOrder.stream().filter(nodes::contains).findFirst().orElseThrow();

@@ -64,7 +64,7 @@ final class RollingUpgradeIT {
             }
         }
 
-        /** Waits until this many more writes have been acknowledged. */
+        /** Waits until the given number of additional writes have been acknowledged. */
         void awaitMore(int writes) {
             int target = count.get() + writes;
             await().atMost(TIMEOUT).until(() -> count.get() >= target);
@@ -215,8 +215,9 @@ final class RollingUpgradeIT {
     }
 
     /**
-     * A server of the previous release may reject a request, but must never return data from the
-     * wrong datacenter.
+     * Verifies WAN federation between this version in dc1 and the previous release in dc2. Every
+     * agent must eventually read a key from each datacenter. A read may fail in the meantime, but
+     * it must never return data from the wrong datacenter.
      */
     @Test
     void federatesWithDatacenterOnPreviousRelease() throws Exception {

@@ -83,7 +83,8 @@ final class SnapshotAgentIT {
                                                 Map.of("path", dir.resolve("saved").toString())))
                         .start()) {
             awaitNewerSnapshot(dir);
-            // The server whose name sorts first saves the snapshots.
+            // Only the live server whose name sorts first saves snapshots. When that server
+            // leaves, the next one must take over.
             cluster.servers().getFirst().leave();
             awaitNewerSnapshot(savedSnapshots().getLast());
         }

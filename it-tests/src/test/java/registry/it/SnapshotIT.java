@@ -25,7 +25,10 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.os.DurableFiles;
 
-/** Tests that snapshots are restored atomically, into the same cluster or a different one. */
+/**
+ * Tests saving and restoring snapshots. A restore must be atomic, and must also work in a cluster
+ * other than the one that saved the snapshot.
+ */
 final class SnapshotIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final int KEYS = 40;
@@ -93,9 +96,10 @@ final class SnapshotIT {
     }
 
     /**
-     * The current state of a client agent must override the restored catalog. After the snapshot is
-     * taken, the test simulates a reinstallation of the agent's host, and the agent's service
-     * becomes critical.
+     * Verifies that after a restore, a client agent replaces its outdated catalog entries with its
+     * current state. The snapshot shows the service {@code web} as passing. Before the restore, the
+     * test wipes and restarts the agent, which makes {@code web} critical, and registers a second
+     * service.
      */
     @Test
     void agentStateOverridesRestoredCatalog() throws Exception {
@@ -136,9 +140,10 @@ final class SnapshotIT {
     }
 
     /**
-     * Other users must not be able to read secrets. The test makes the data directory
-     * world-readable, as a package installation might. It also plants symlinks with which another
-     * user could capture the snapshot.
+     * Verifies that other users of the host cannot read secrets from the data directory or from a
+     * saved snapshot. The test makes the data directory world-readable, as a package installation
+     * might. It also creates symlinks at the snapshot's output paths, as an attacker would to
+     * redirect the snapshot to another file.
      */
     @Test
     void otherUsersCannotReadSecrets() throws Exception {

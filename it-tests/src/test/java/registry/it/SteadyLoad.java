@@ -19,7 +19,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * An open-loop load generator that sends GET requests to one address at a fixed rate. Every second
- * request uses a new connection. Requests time out after five seconds and are not retried.
+ * request uses a new connection, and the others use the JDK's HTTP client. Requests time out after
+ * five seconds. This class does not retry them, but the JDK's client may resend a request if its
+ * pooled connection was closed.
  */
 final class SteadyLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
@@ -63,8 +65,9 @@ final class SteadyLoad implements AutoCloseable {
     }
 
     /**
-     * Returns the failures of all requests after the first {@code skipped}. Use it to ignore
-     * requests that were in flight when a backend was killed.
+     * Returns a description of each failed request, ignoring the first {@code skipped} requests
+     * that were sent. Callers use this to exclude requests that were in flight when a backend was
+     * killed.
      */
     Collection<String> failuresAfter(int skipped) {
         return failures.tailMap(skipped, false).values();

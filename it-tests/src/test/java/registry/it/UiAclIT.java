@@ -25,7 +25,10 @@ final class UiAclIT {
     private static final String MANAGEMENT_TOKEN = "root";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** Every kind of grant that tokens and roles have in common, as JSON fields. */
+    /**
+     * The JSON fields that grant permissions to both tokens and roles: policies, service
+     * identities, node identities and templated policies.
+     */
     private static final String ALL_GRANTS =
             """
             "Policies": [{"Name": "reader"}, {"Name": "builtin/global-read-only"}],
@@ -318,7 +321,10 @@ final class UiAclIT {
         browser.assertAccessible();
     }
 
-    /** Loads the UI again, signed in with the given secret, or signed out if it is empty. */
+    /**
+     * Reloads the UI at the given URL fragment. The user is signed in with the token {@code
+     * secret}, or is signed out if {@code secret} is empty.
+     */
     private static void open(String secret, String fragment) {
         browser.value(
                 "sessionStorage.clear(); sessionStorage.setItem('X-Consul-Token', '%s')"

@@ -386,8 +386,9 @@ final class UiIT {
     }
 
     /**
-     * Verifies that an invalid token does not bypass the DNS rebinding protection. With the default
-     * policy {@code warn}, the agent accepts any secret ID. The agent's default token is a
+     * Verifies that a made-up token does not bypass the DNS rebinding protection. Only a valid
+     * token may exempt a request from that protection. The test uses the default policy {@code
+     * warn}, under which the agent otherwise accepts any secret ID. The agent's default token is a
      * management token, so a successful bypass would grant full access.
      */
     @Test
@@ -431,8 +432,9 @@ final class UiIT {
     }
 
     /**
-     * Serves the page on the first connection and forwards all later connections to the agent,
-     * which has the same effect as a changed DNS record.
+     * Simulates DNS rebinding. Serves the attacker's page on the first connection, and forwards all
+     * later connections to the agent. To the browser, this looks as if the page's host name had
+     * been pointed at the agent.
      */
     private static void serveThenForward(ServerSocket server, String page, int agentPort) {
         try {

@@ -34,10 +34,11 @@ import org.junit.jupiter.api.Test;
 import registry.common.util.ByteArrays;
 
 /**
- * Attacks the HTTP, DNS, gossip and RPC ports with unauthenticated clients for several minutes. The
- * test measures a legitimate client's latency on the attacked agents and on a baseline agent. The
- * difference must be less than one second at the 99th percentile, and less than three seconds at
- * the maximum. Afterward, each agent's resident memory must have grown by less than 32 MiB.
+ * Verifies that agents stay responsive while unauthenticated clients attack their HTTP, DNS, gossip
+ * and RPC ports. The test measures the latency of legitimate requests to the attacked agents and to
+ * a baseline agent that is not attacked. The attack must add less than one second to the 99th
+ * percentile latency, and less than three seconds to the maximum latency. The resident memory of
+ * each attacked agent must grow by less than 32 MiB.
  */
 @Tag("soak")
 final class UnauthenticatedLoadIT {
@@ -47,8 +48,10 @@ final class UnauthenticatedLoadIT {
     private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * The minimum interval between new connections. The attackers share the CPUs with the agents,
-     * so together they are limited to 500 connections and 20 MB of initial data per second.
+     * The minimum interval between new attack connections. The attackers are rate limited because
+     * they share the CPUs with the agents. This interval allows 500 connections per second in
+     * total. {@code NANOS_PER_BYTE} also limits the data that new connections send to 20 MB per
+     * second.
      */
     private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 
@@ -72,10 +75,11 @@ final class UnauthenticatedLoadIT {
     private static final int LABEL_OFFSET = 13;
 
     /**
-     * An attack from one address. Each connection sends a prefix and then one byte per second, and
-     * is reopened when it is closed.
+     * A set of malicious connections from one source address. Each connection sends some initial
+     * bytes and then one byte per second. When the agent closes a connection, the attacker opens it
+     * again.
      *
-     * @param prefix returns the first bytes to send, given the connection's number
+     * @param prefix a function that returns the initial bytes for a given connection number
      */
     private record Attack(int port, int connections, IntFunction<byte[]> prefix) {
         Attack(int port, int connections, byte[] prefix) {
@@ -149,7 +153,8 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * Returns a gossip handshake with a unique member address, followed by the length of a message.
+     * Returns a gossip handshake followed by a header that announces a message of {@code length}
+     * bytes. The member address in the handshake is derived from {@code number}.
      */
     private static byte[] greeting(int number, int length) {
         return ByteBuffer.allocate(19)
@@ -161,8 +166,8 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * Returns a client agent's RPC handshake and the header of a request whose body has this
-     * length.
+     * Returns the RPC handshake of a client agent followed by a request header that announces a
+     * body of {@code length} bytes.
      */
     private static byte[] frame(int length) {
         byte[] handshake =
@@ -268,7 +273,9 @@ final class UnauthenticatedLoadIT {
             } finally {
                 stopped = true;
                 threads.shutdown();
-                do { // Repeat, because some threads may be just about to connect.
+                do { // Keep closing sockets until all threads have exited, because a thread may
+                     // open a new socket after
+                    // this loop has run.
                     for (Socket socket : open) {
                         socket.close();
                     }

@@ -123,8 +123,9 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully) {
                 agent.leaveCluster();
             }
-            // Clear the stored cluster ID only after an explicit leave. By default, SIGTERM also
-            // makes a client agent leave, but the ID must survive an ordinary restart.
+            // Clear the stored cluster ID only if an operator requested the leave through the API.
+            // A client agent also leaves on SIGTERM by default, but it must keep the ID across an
+            // ordinary restart.
             if (gracefully && !shutdown.isBySignal()) {
                 agent.cluster.forgetCluster();
             }
@@ -310,7 +311,10 @@ public final class Agent implements AgentControl, AutoCloseable {
                         InstantSource.system()));
     }
 
-    /** Reads the gauges of the components that are created after {@link #metrics}. */
+    /**
+     * Reports the cluster, certificate, state and snapshot gauges. These gauges cannot be passed to
+     * {@link #metrics} directly, because their components are created later.
+     */
     private void readGauges(Metrics.Gauges.Sink sink) {
         new ClusterGauges(cluster.membership, this::stats, config.node().datacenter()).read(sink);
         certificates.read(sink);
@@ -345,8 +349,8 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     /**
-     * Logs the reason and reloads the configuration. A failure is logged because there is no caller
-     * to report it to.
+     * Logs the reason for a reload and reloads the configuration. Signals and file changes have no
+     * caller that could receive an error, so a failed reload is logged instead.
      */
     private void reloadAndLog(String reason) {
         log.info(reason);

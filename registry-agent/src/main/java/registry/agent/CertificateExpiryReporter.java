@@ -17,16 +17,16 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Reports the earliest expiration times of this agent's TLS certificates and CA certificates, as
- * metrics and as member metadata.
+ * Reports when this agent's TLS certificates and CA certificates expire. For each of the two kinds,
+ * it publishes the certificate that expires first, both as a gauge and as gossiped member metadata.
  *
- * @param tls the TLS settings of the server RPC port, or null if it does not use TLS
+ * @param tls the TLS settings of the server RPC port, or null if that port does not use TLS
  */
 record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
         implements Metrics.Gauges {
     /**
-     * Returns the earliest-expiring leaf certificate and the earliest-expiring CA certificate. The
-     * map keys are the member metadata keys under which they are announced.
+     * Returns the leaf certificate that expires first and the CA certificate that expires first.
+     * Each certificate is mapped by the member metadata key that announces its validity period.
      */
     private Map<String, X509Certificate> earliestExpiring() {
         var earliest = new TreeMap<String, X509Certificate>();

@@ -121,10 +121,11 @@ final class ClusterComponents {
     }
 
     /**
-     * Returns the ACL replication token.
+     * Returns the ACL replication token. The token is withheld unless remote servers are
+     * authenticated, because any host at a configured address could otherwise obtain it.
      *
-     * @throws ApiException if connections to remote servers are not authenticated. Any host at a
-     *     configured address could otherwise obtain this privileged token.
+     * @throws ApiException if neither {@code verify_outgoing} nor enforced gossip encryption
+     *     authenticates the remote servers
      */
     private String replicationToken(NodeStorage storage) {
         if (!config.rpcTls().verifyOutgoing() && !storage.keyring.isStrict()) {
@@ -222,8 +223,8 @@ final class ClusterComponents {
     }
 
     /**
-     * Returns the reason why a connection to a remote datacenter was rejected, whether by this
-     * server or by the remote one. Empty if none was rejected.
+     * Returns the reason for a rejected handshake with a server in a remote datacenter, or an empty
+     * result if no handshake was rejected. Either side may have rejected the handshake.
      */
     Optional<String> datacenterRejection() {
         return datacenters == null ? Optional.empty() : datacenters.rejectionReason();

@@ -35,9 +35,12 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     /**
      * Starts the monitor thread.
      *
-     * @param port returns a problem with the gossip port, if any; may block
-     * @param datacenter returns the reason why a remote datacenter is unreachable, if any
-     * @param listener receives all current warnings, by kind, whenever they change
+     * @param port a supplier of the current problem with the gossip port, if there is one. The
+     *     supplier may block.
+     * @param datacenter a supplier of the reason why a connection to a remote datacenter was
+     *     rejected, if there is one
+     * @param listener the consumer that receives all current warnings whenever they change. The map
+     *     key is the kind of warning, such as {@code disk}.
      */
     static HostMonitor start(
             Path dataDir,
@@ -130,8 +133,8 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
             long percent = 100 * used / Math.max(1, used + disk.getUsableSpace());
             return percent < MAX_DISK_USAGE_PERCENT
                     ? Optional.empty()
-                    // Omit the exact percentage. Otherwise every change would be logged and
-                    // gossiped.
+                    // Report the threshold instead of the actual usage. A warning is logged and
+                    // gossiped again whenever its text changes.
                     : Optional.of(
                             "the disk that holds data_dir is more than %d%% full: %s"
                                     .formatted(MAX_DISK_USAGE_PERCENT, dataDir));

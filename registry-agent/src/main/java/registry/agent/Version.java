@@ -11,8 +11,8 @@ public final class Version {
     public static final String TEXT = TextFiles.resource(Version.class, "version.txt");
 
     /**
-     * The registry version with the commit that it was built from, such as {@code
-     * 0.9.0+b650d53d12}.
+     * The registry version, such as {@code 0.9.0+b650d53d12}. The commit ID after the plus sign is
+     * present only if the build sets it, as the Makefile does.
      */
     public static final String REGISTRY = TEXT.substring(TEXT.lastIndexOf(' ') + 1).strip();
 

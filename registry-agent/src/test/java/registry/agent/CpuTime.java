@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
 /**
- * An assertion that CPU time grows about linearly with input size, to detect algorithmic complexity
- * attacks.
+ * A test helper that asserts that CPU time grows about linearly with the input size. It detects
+ * code that is vulnerable to algorithmic complexity attacks.
  */
 public final class CpuTime {
     private static final long FLOOR_NANOS = TimeUnit.MILLISECONDS.toNanos(5);

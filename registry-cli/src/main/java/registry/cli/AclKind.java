@@ -117,10 +117,14 @@ enum AclKind {
     }
 
     /**
-     * Copies the fields that the update preserves from the existing object into {@code body}. A
-     * token keeps each field unless a flag replaces it. A policy or role keeps its lists of
-     * policies and identities, and each other field that no flag replaces. With {@code -no-merge},
-     * nothing is copied for a policy or role.
+     * Copies the fields that an update preserves from the existing object into {@code body}.
+     *
+     * <p>For a token, a field is preserved unless a flag sets it. A list is also preserved if its
+     * merge flag, such as {@code -merge-policies}, is set.
+     *
+     * <p>For a policy or role, lists of policies and identities are always preserved, and flags add
+     * to them. Any other field is preserved unless a flag sets it. If {@code -no-merge} is set,
+     * nothing is copied.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         Map<String, List<String>> lists =

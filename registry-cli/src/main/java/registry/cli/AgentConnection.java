@@ -35,8 +35,8 @@ import registry.common.tls.TlsFiles;
  * The connection from a command to an agent. It is configured by the same flags and environment
  * variables as the Consul CLI, and reports failures in the same format.
  *
- * <p>On failure, request methods throw a {@link CommandException} whose message starts with their
- * {@code errorPrefix} argument.
+ * <p>Request methods throw a {@link CommandException} on failure. If the cause is a network error
+ * or an error response, the message starts with the method's {@code errorPrefix} argument.
  */
 final class AgentConnection implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
@@ -237,8 +237,8 @@ final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Streams the response body to {@code to} until the agent closes it. Fails unless the status is
-     * 200.
+     * Streams the response body to {@code to} until the agent ends the response. There is no read
+     * timeout. Fails unless the status is 200.
      */
     Response follow(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
         Exchange followed = (from, target) -> from.follow(target, to);
@@ -287,7 +287,7 @@ final class AgentConnection implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException | UncheckedIOException e) {
-            // The summary only provides hints. The command reports the failure of its own request.
+            // Ignore the error, because the summary is used only to add hints to other messages.
         }
         return Json.mapper().createObjectNode();
     }

@@ -194,8 +194,8 @@ final class AuthMethodCommands {
     }
 
     /**
-     * Returns the object to which an update applies its flags: the existing object, or an empty one
-     * if {@code -no-merge} is set.
+     * Returns the initial request body of an update, before the flags are applied. This is the
+     * existing object, or an empty object if {@code -no-merge} is set.
      */
     private static ObjectNode updateBase(JsonNode existing, Flags flags) {
         return flags.isOn("no-merge") ? Json.mapper().createObjectNode() : (ObjectNode) existing;

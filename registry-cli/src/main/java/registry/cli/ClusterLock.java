@@ -3,20 +3,25 @@ package registry.cli;
 /** A distributed lock in the KV store, compatible with the locks of Consul's client libraries. */
 interface ClusterLock {
     /**
-     * Blocks until the lock is acquired. To be able to cancel the wait by interruption, call this
-     * method on a virtual thread.
+     * Blocks until the lock is acquired. Call this method on a virtual thread, so that an interrupt
+     * also cancels a pending request.
      *
-     * @throws CommandException if the state of the lock cannot be determined, or if the key is used
-     *     for another purpose
+     * @throws CommandException if a request fails, if the session is invalidated while waiting, or
+     *     if the key is used for another purpose
      */
     void acquire() throws InterruptedException;
 
-    /** Blocks until the lock is lost. Must be called after {@link #acquire}. */
+    /**
+     * Blocks until the lock is lost, or until reading the lock has failed and no retries remain.
+     * Must be called after {@link #acquire}.
+     */
     void awaitLoss() throws InterruptedException;
 
     /** Releases the lock. May be called even if the lock is not held. */
     void release();
 
-    /** Deletes the lock's keys from the KV store. Returns false if other clients still use them. */
+    /**
+     * Deletes the lock key from the KV store. Returns false if another client still uses the lock.
+     */
     boolean cleanUp();
 }

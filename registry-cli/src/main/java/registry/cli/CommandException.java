@@ -1,7 +1,8 @@
 package registry.cli;
 
 /**
- * Ends a command with an exit code. The message, unless it is empty, is printed to standard error.
+ * An exception that ends a command with an exit code. Its message is printed to standard error
+ * unless it is empty.
  */
 final class CommandException extends RuntimeException {
     private static final long serialVersionUID = 1L;

@@ -157,8 +157,9 @@ final class CompletionCommand {
     }
 
     /**
-     * Sends a GET request and returns its JSON. Returns a missing node if the request is rejected
-     * or the command does not use an agent.
+     * Sends a GET request and returns the parsed response. Returns Jackson's {@code MissingNode} if
+     * the agent responds with an error, or if the command being completed does not connect to an
+     * agent.
      */
     private JsonNode query(String path, UrlQuery parameters) {
         if (!flags.names().contains("http-addr")) {

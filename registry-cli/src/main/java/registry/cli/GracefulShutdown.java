@@ -13,9 +13,9 @@ final class GracefulShutdown implements AutoCloseable {
     private final Thread hook;
 
     /**
-     * Installs a shutdown hook for the calling thread.
+     * Installs a shutdown hook that interrupts the calling thread.
      *
-     * @param timeout the maximum time by which the exit is delayed
+     * @param timeout how long the hook waits for {@code close()} before it lets the JVM exit
      */
     GracefulShutdown(Duration timeout) {
         Thread command = Thread.currentThread();

@@ -59,9 +59,11 @@ final class HealthCommands {
     }
 
     /**
-     * Prints a report and colors the message of each problem according to its state.
+     * Prints the lines of a report. If a line starts with the message of a problem, that message is
+     * colored according to the problem's state.
      *
-     * @param overallState determines the color of the first line if that line is not a problem
+     * @param overallState the state that determines the color of the first line, unless that line
+     *     describes a problem
      */
     private static void printColored(
             List<String> lines, JsonNode summary, String overallState, Terminal terminal) {

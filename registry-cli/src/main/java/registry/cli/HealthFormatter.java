@@ -27,9 +27,10 @@ record HealthFormatter(ZonedDateTime now) {
             DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
 
     /**
-     * Returns the output of {@code registry status}: the headline, followed by each problem that is
-     * not suppressed. If a problem has the same message as the headline, it is printed in place of
-     * the headline.
+     * Returns the output lines of {@code registry status}. The first line is the summary's
+     * headline, and the problems follow. Suppressed problems are omitted. If a problem's message
+     * equals the headline, the problem replaces the headline so that the message is not printed
+     * twice.
      */
     List<String> lines(JsonNode summary) {
         var lines = new ArrayList<String>();

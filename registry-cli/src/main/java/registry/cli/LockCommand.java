@@ -145,13 +145,16 @@ final class LockCommand {
             lock.release();
             lock.cleanUp();
         } catch (CommandException e) {
-            // The caller reports the original failure instead.
+            // Ignore the cleanup failure. The caller reports why the acquisition failed.
         }
     }
 
     /**
-     * Runs the child while monitoring the lock. Returns 2 if the child cannot be started or exits
-     * with an error. Returns 0 if the child succeeds, or if this command terminates the child.
+     * Runs the child process and terminates it if the lock is lost, the session renewal is overdue,
+     * or this command is interrupted.
+     *
+     * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child
+     *     succeeds or this method terminates it
      */
     private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
             throws InterruptedException {

@@ -14,9 +14,9 @@ import registry.common.client.UrlQuery;
 /** The session that holds a lock. It is renewed in the background until it is closed. */
 final class LockSession implements AutoCloseable {
     /**
-     * The session's TTL. It equals the default lock-delay. If the servers invalidate the session
-     * early because this node has failed, the lock therefore stays unavailable for at least one
-     * TTL.
+     * The session's TTL, which equals the default lock-delay. If this node fails, the servers may
+     * invalidate the session before its TTL expires. For an exclusive lock, the lock-delay then
+     * keeps other clients from acquiring the lock for another full TTL.
      */
     private static final Duration TTL = Duration.ofSeconds(15);
 
@@ -56,10 +56,11 @@ final class LockSession implements AutoCloseable {
     /**
      * Creates a session and starts renewing it.
      *
-     * @param retries how many times in a row a failed read is retried before a held lock is
-     *     considered lost
-     * @param bindToNode whether the session is invalidated when its node fails. This is safe only
-     *     for exclusive locks, because semaphores are not protected by a lock-delay.
+     * @param retries the number of consecutive retries of a failed read. When they are exhausted, a
+     *     held lock is considered lost.
+     * @param bindToNode whether the servers invalidate the session when its node fails. Pass true
+     *     only for an exclusive lock. A semaphore has no lock-delay, so another client could take
+     *     the slot while the child process is still running.
      */
     static LockSession create(
             AgentConnection agent, String name, long retries, boolean bindToNode) {
@@ -158,7 +159,10 @@ final class LockSession implements AutoCloseable {
         long poll(long index);
     }
 
-    /** Blocks until the lock is lost or the retries are exhausted. */
+    /**
+     * Blocks until the probe reports that the lock is lost. Also returns if the probe keeps failing
+     * after the configured number of retries, because the state of the lock is then unknown.
+     */
     void awaitLockLoss(LockProbe probe) throws InterruptedException {
         long index = 0;
         long remaining = retries;

@@ -47,7 +47,10 @@ public final class Main {
     static final CommandSpecs COMMANDS =
             new CommandSpecs(Main.class, "+agent").with("+settings", AgentFlags::options);
 
-    /** The implementation of a command. The exit code is 0 unless it throws. */
+    /**
+     * The implementation of a command. If it returns normally, the exit code is 0. It reports a
+     * failure by throwing an exception.
+     */
     interface Action {
         void run(Flags flags, Terminal terminal, AgentConnection agent)
                 throws IOException, GeneralSecurityException, InterruptedException;
@@ -145,11 +148,13 @@ public final class Main {
     }
 
     /**
-     * Returns a command for an unsupported Consul feature. The command still sends its request. It
-     * prints the agent's error or, if the request succeeds, the names of the returned entries.
+     * Returns the action for a command whose Consul feature is not supported. The action sends the
+     * same API request as a supported command would, so that the user sees the agent's error. If
+     * the request succeeds, the action prints the returned entries.
      *
      * @param required the name of a required flag, or "" if there is none
-     * @param path the API path; if it ends with a slash, the value of the required flag is appended
+     * @param path the API path. If it ends with a slash, the value of the required flag is
+     *     appended.
      */
     private static Action unsupportedFeature(
             String required, String errorPrefix, String method, String path) {

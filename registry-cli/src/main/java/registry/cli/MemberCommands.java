@@ -58,7 +58,11 @@ final class MemberCommands {
         }
     }
 
-    /** Prints the table of members, whose first line is the header. */
+    /**
+     * Prints the member table with the Status column in color.
+     *
+     * @param lines the header, followed by one line for each element of {@code members}
+     */
     private static void printWithColoredStatus(
             List<String> lines, List<JsonNode> members, Terminal terminal) {
         terminal.println(lines.getFirst());
@@ -195,8 +199,9 @@ final class MemberCommands {
     }
 
     /**
-     * Reports that no node ran the command. Remote execution is always disabled, as it is by
-     * default in Consul.
+     * Implements {@code registry exec}, which never executes the given command. Remote execution is
+     * always disabled, as it is by default in Consul, so the output reports that zero nodes
+     * responded.
      */
     static void exec(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {

@@ -128,7 +128,8 @@ final class OperatorCommands {
                 agent.getJson(
                         "Error getting peers: Failed to retrieve raft configuration",
                         "/v1/operator/raft/configuration");
-        // Log indexes are only available while there is a leader, so this request may fail.
+        // The Autopilot state provides each server's log index. This request fails if there is no
+        // leader, in which case the table is printed without indexes.
         Response response =
                 agent.send(
                         "Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);

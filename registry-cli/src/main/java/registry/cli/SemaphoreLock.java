@@ -34,8 +34,11 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     /**
      * The state of the semaphore in the KV store.
      *
-     * @param lockIndex the ModifyIndex of the {@code .lock} key, or 0 if it does not exist
-     * @param holders the listed holders that still have a contender key
+     * @param index the index for the next blocking query
+     * @param lockIndex the ModifyIndex of the {@code .lock} key, or 0 if that key does not exist
+     * @param holders the sessions that are listed in the {@code .lock} key and are also in {@code
+     *     contenders}
+     * @param contenders the sessions that hold a contender key under the prefix
      */
     private record View(long index, long lockIndex, Set<String> holders, Set<String> contenders) {}
 

@@ -145,8 +145,9 @@ record ServiceDiagnosis(
     }
 
     /**
-     * Returns up to three changes from the ten minutes before a check failed, limited to that
-     * check's node. Recoveries and changes of the failing check itself are omitted.
+     * Returns lines for up to three earlier changes that may explain a failing check. Only changes
+     * on the same node in the ten minutes before the failure are considered. Changes to {@code
+     * passing} and changes of the failing check itself are omitted.
      */
     private List<String> earlierChanges(JsonNode cause) {
         String since = cause.path("Since").asText("");

@@ -111,8 +111,8 @@ record Terminal(
     }
 
     /**
-     * Opens an argument as a stream: the file for {@code @FILE}, and otherwise the bytes of the
-     * argument itself.
+     * Returns a stream of the data that a command-line argument specifies. For {@code @FILE}, the
+     * stream reads that file. For any other argument, the stream contains the argument's own text.
      */
     static InputStream open(String argument) {
         if (!argument.startsWith("@")) {

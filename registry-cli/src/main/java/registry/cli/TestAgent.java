@@ -129,7 +129,8 @@ final class TestAgent {
             } catch (CommandException notYet) {
                 lastError = notYet.text();
             }
-            // Evaluating the condition may have restarted the agent.
+            // Check the process again, because evaluating the condition may have restarted an
+            // agent that had exited.
             isRunning |= process.isAlive();
             Thread.sleep(POLL_INTERVAL_MILLIS);
         }
@@ -137,7 +138,10 @@ final class TestAgent {
                 "%s is not ready: %s\n%s".formatted(name, lastError, Files.readString(log)));
     }
 
-    /** Returns whether at least this many agents are alive in gossip and healthy in the catalog. */
+    /**
+     * Returns whether this agent sees at least {@code agents} alive gossip members, and at least as
+     * many passing {@code serfHealth} checks in the catalog.
+     */
     boolean hasHealthyMembers(int agents) {
         List<String> states = call("GET", "/v1/agent/members").findValuesAsText("Status");
         List<String> healthy = call("GET", "/v1/health/state/passing").findValuesAsText("CheckID");

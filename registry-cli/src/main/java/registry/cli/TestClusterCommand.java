@@ -44,10 +44,17 @@ final class TestClusterCommand {
     static final String DIRECTORY_VARIABLE = "REGISTRY_TEST_CLUSTER";
 
     /**
-     * The supervisor script. It creates the cluster's directory and prints the path. It then reads
-     * process IDs from standard input and sends SIGCONT to those processes. When this JVM exits for
-     * any reason, the script kills the agents and their check processes and deletes the directory.
-     * An agent that is still starting at that point exits because its configuration file is gone.
+     * The shell script that supervises the cluster. It runs in three phases:
+     *
+     * <ol>
+     *   <li>It creates the cluster's directory and prints the path.
+     *   <li>It reads process IDs from its standard input and sends SIGCONT to those processes.
+     *   <li>Its standard input closes, at the latest when this JVM exits. The script then kills the
+     *       agents and their check processes, and deletes the directory.
+     * </ol>
+     *
+     * <p>If the script misses an agent that is still starting, that agent exits because its
+     * configuration file is gone.
      */
     private static final String SUPERVISOR_SCRIPT =
             """
@@ -186,7 +193,10 @@ final class TestClusterCommand {
                         .formatted(count));
     }
 
-    /** Returns the agents and the token that are reported to the test. */
+    /**
+     * Returns the cluster description that is printed for the test. It contains the management
+     * token and the process ID and addresses of each agent.
+     */
     private Map<String, Object> description() {
         var each = new TreeMap<String, Object>();
         agents.forEach((name, agent) -> each.put(name, agent.description()));

@@ -51,7 +51,11 @@ final class CommandLine implements AutoCloseable {
         return "127.0.0.1:" + server.getAddress().getPort();
     }
 
-    /** Sets the response to {@code METHOD path?query}. */
+    /**
+     * Sets the response that the stub server returns for a request.
+     *
+     * @param request the request in the form {@code METHOD path?query}
+     */
     CommandLine on(String request, int status, String body) {
         responses.put(request, new StubResponse(status, body));
         return this;
@@ -75,7 +79,10 @@ final class CommandLine implements AutoCloseable {
         return this;
     }
 
-    /** Returns the recorded requests, each followed by a space and its body if it has one. */
+    /**
+     * Returns the recorded requests in the form {@code METHOD path?query}. If a request has a body,
+     * a space and the body are appended.
+     */
     List<String> requests() {
         return List.copyOf(requests);
     }
@@ -100,8 +107,8 @@ final class CommandLine implements AutoCloseable {
                 responses.getOrDefault(request, new StubResponse(404, "unexpected " + request));
         byte[] bytes = response.body().getBytes(StandardCharsets.UTF_8);
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
-        // An agent sends this header when the client asks it to close the connection. The JDK's
-        // server does not, so add the header here.
+        // A real agent responds with "Connection: close" when the client sends that header. The
+        // JDK's server does not, so the stub adds the header itself.
         exchange.getResponseHeaders().add("Connection", "close");
         exchange.sendResponseHeaders(response.status(), bytes.length == 0 ? -1 : bytes.length);
         exchange.getResponseBody().write(bytes);

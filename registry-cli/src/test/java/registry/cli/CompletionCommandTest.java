@@ -9,7 +9,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests the candidates for completion. TerminalIT tests the scripts in the real shells. */
+/**
+ * Tests the suggestions that the CLI returns for shell completion. TerminalIT tests the completion
+ * scripts in real shells.
+ */
 class CompletionCommandTest {
     @AutoClose private CommandLine line;
 

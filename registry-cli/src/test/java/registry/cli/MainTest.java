@@ -22,8 +22,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 
 /**
- * Tests the output and exit codes of commands. ConformanceIT compares them with recordings of
- * Consul.
+ * Tests the output and exit codes of CLI commands against a stub agent. The comparison with the
+ * recorded output of Consul's CLI is in ConformanceIT.
  */
 class MainTest {
     private static final String SELF =
@@ -98,7 +98,8 @@ class MainTest {
         assertThat(line.run("kv", "get", "-recurse", "").out()).isEqualTo(shown + ":a\n?[2J\n");
         assertThat(line.run("catalog", "services", "-format=json").out())
                 .contains("\"x\\u001b]0;T\\u0007\\u009b31m\\u202ey\"");
-        // An export escapes the key instead, so that kv import restores it unchanged.
+        // "kv export" escapes the control characters instead of replacing them, so that "kv
+        // import" restores the original key.
         assertThat(line.run("kv", "export", "").out())
                 .contains("\"x\\u001B]0;T\\u0007\\u009b31m\\u202ey\"");
     }

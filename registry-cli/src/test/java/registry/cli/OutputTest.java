@@ -136,9 +136,9 @@ class OutputTest {
 
     @Test
     void showsNoProgressWithoutTerminal() {
-        // The test must wait long enough for a progress line to appear. To do so, it runs an
-        // export whose standard error is a terminal. That export finishes only after it has drawn
-        // its own progress line twice.
+        // The terminal below is not interactive, so its progress line must never be drawn. To wait
+        // long enough, the test runs a separate export with an interactive standard error. The
+        // stub agent delays its response until that export has drawn its own progress line twice.
         var terminal = new Terminal(System.in, System.out, System.err, Map.of(), false, false);
         var wasDrawn = new AtomicBoolean();
         try (var _ = Progress.start(terminal, () -> String.valueOf(wasDrawn.getAndSet(true)))) {

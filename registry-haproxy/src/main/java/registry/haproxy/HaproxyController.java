@@ -136,9 +136,10 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Runs the reconciler. After an unexpected error, such as running out of memory, the controller
-     * normally stops and leaves HAProxy running. If the controller supervises HAProxy, stopping
-     * would also stop HAProxy, so the reconciler is restarted instead.
+     * Runs the reconciler and handles unexpected errors, such as running out of memory. If HAProxy
+     * runs independently, such an error stops the controller, and HAProxy keeps running. If the
+     * controller supervises HAProxy, the reconciler is restarted instead, because stopping the
+     * controller would also stop HAProxy.
      */
     private void runReconciler() {
         do {

@@ -64,8 +64,9 @@ final class StatusCommand {
     }
 
     /**
-     * Prints the status of one service. Returns false if HAProxy has missing or extra servers, or
-     * if all instances were skipped.
+     * Prints the status of one service and returns whether that status is acceptable. It is not
+     * acceptable if the service's backend has missing or extra servers, or if the controller
+     * skipped all of the service's instances.
      */
     private static boolean printService(JsonNode row) {
         printLine(
@@ -89,7 +90,8 @@ final class StatusCommand {
         if (row.hasNonNull("error")) {
             printLine("  query error: %s", text(row, "error"));
         }
-        // If all instances are skipped, HAProxy has no server although the service has instances.
+        // Report a failure if every instance was skipped. In that case, the service has registered
+        // instances, but HAProxy has no server for it.
         boolean ok = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;
         for (JsonNode item : row.path("differences")) {
             String state = text(item, "state");

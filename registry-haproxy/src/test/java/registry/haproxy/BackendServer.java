@@ -154,7 +154,7 @@ final class BackendServer implements AutoCloseable {
             try (socket) {
                 socket.setSoLinger(true, 0);
             } catch (SocketException closed) {
-                // The connection's thread has already closed it.
+                // The thread that serves this connection has already closed the socket.
             }
         }
     }

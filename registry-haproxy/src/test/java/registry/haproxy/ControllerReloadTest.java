@@ -18,8 +18,8 @@ import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests that connections in old workers are routed and drained like those in the current worker
- * after an operator reloads HAProxy.
+ * Tests what happens to existing connections when an operator reloads HAProxy. The old workers must
+ * route and drain them in the same way as the current worker.
  */
 final class ControllerReloadTest extends ControllerFixture {
     @Test
@@ -46,7 +46,10 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
-    /** Each client stays with its server, and the section's rules are applied once. */
+    /**
+     * After a reload, each client must still reach the server that its cookie names. The rules of
+     * the {@code listen} section must be applied only once to a forwarded request.
+     */
     @Test
     void keepsCookiePersistenceAcrossReload() throws Exception {
         Files.writeString(
@@ -179,8 +182,8 @@ final class ControllerReloadTest extends ControllerFixture {
                 reload();
                 registry.remove("web", "w1");
                 await().atMost(15, SECONDS).until(() -> !file().contains(":" + one.port() + " "));
-                // After this reload, only the oldest worker still has a server for the removed
-                // instance.
+                // Reload again. The new worker has no server for the removed instance, so the
+                // restarted controller can learn about that instance only from an old worker.
                 reload();
                 controller.detach();
                 start(service);

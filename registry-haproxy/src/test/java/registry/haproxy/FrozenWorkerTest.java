@@ -13,8 +13,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests for a writer handover when an unresponsive old worker may still be connected to the old
- * writer.
+ * Tests the handover of a {@code single_writer} service while an old worker is frozen. That worker
+ * may still be connected to the previous writer, so the new writer must not be enabled yet.
  */
 final class FrozenWorkerTest extends ControllerFixture {
     @Test

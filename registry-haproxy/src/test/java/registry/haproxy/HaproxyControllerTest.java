@@ -79,7 +79,8 @@ final class HaproxyControllerTest extends ControllerFixture {
                     .until(() ->
                             Files.readString(routes)
                                     .equals("*/blog/ shop\nnever.example.org/ blog\n"));
-            // A manually added entry is removed, so that the running map always matches the file.
+            // The controller must remove an entry that was added manually, so that HAProxy's map
+            // matches the map file again.
             RealHaproxy.send(directory.resolve("ha.sock"), "add map " + routes + " evil/ blog");
             await().atMost(5, SECONDS).until(() -> httpGet("evil", "/").startsWith("HTTP/1.1 404"));
             assertThat(status()).contains("\"reloads\": 0");

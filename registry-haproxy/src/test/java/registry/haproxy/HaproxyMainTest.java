@@ -77,7 +77,8 @@ class HaproxyMainTest {
                 """
                         .formatted(directory.resolve("ha.sock"));
         Files.writeString(directory.resolve("haproxy.cfg"), before);
-        // Validation must get this environment variable from the running HAProxy.
+        // SITE is set only in HAProxy's environment. To validate this configuration, the
+        // controller must read the variable from the running HAProxy.
         writeConfig(
                 "  site: {bind: '127.0.0.1:%d', frontend: 'http-after-response set-header X-Site \"${SITE}\"'}"
                         .formatted(other));
@@ -246,8 +247,9 @@ class HaproxyMainTest {
             process.destroy();
             assertThat(process.waitFor(20, SECONDS)).isTrue();
 
-            // Change the port, to verify that the cached address is combined with a new response
-            // from the registry.
+            // Change the registered port while the controller is stopped. The DNS lookup still
+            // fails, so the restarted controller must combine the new port with the cached IP
+            // address.
             registry.putWith(
                     "db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
             process = run(log);

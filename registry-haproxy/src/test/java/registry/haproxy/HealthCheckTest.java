@@ -193,8 +193,9 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     /**
-     * A reload can read haproxy.cfg before an instance changes, and the state file afterward. Each
-     * server must still get the address from the haproxy.cfg that was read.
+     * During a reload, an instance may change after HAProxy has read haproxy.cfg but before it
+     * reads the state file. The newer state must not override the server addresses in the
+     * haproxy.cfg that HAProxy has read.
      */
     @Test
     void savedStateNeverChangesTheAddressOfAServer() throws Exception {

@@ -42,9 +42,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.MasterCli;
 
 /**
- * Runs every example of the HAProxy guides in a real HAProxy with concurrent clients, slow
- * instances and a reload. No request may fail or reach another service. {@code -Dhaproxy=PATH}
- * selects another HAProxy version.
+ * Runs every example configuration from the HAProxy guides in a real HAProxy. Each run uses
+ * concurrent clients and slow instances, and includes a reload. No request may fail or reach the
+ * wrong service. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
  */
 final class RecipesTest {
     /** The response delay for every path except the health endpoints. */

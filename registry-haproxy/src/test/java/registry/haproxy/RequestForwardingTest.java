@@ -102,8 +102,9 @@ final class RequestForwardingTest extends ControllerFixture {
     }
 
     /**
-     * Clients must stay with their server while they send requests during a reload. The stick table
-     * has no peers section, and the reload is requested shortly after HAProxy has started.
+     * Clients that send requests during a reload must keep reaching the server recorded in the
+     * stick table. The test covers the hardest case: the table has no peers section, and the reload
+     * is requested shortly after HAProxy has started.
      */
     @Test
     void stickTableEntriesSurviveAReload() throws Exception {

@@ -8,7 +8,10 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** Tests that count the requests that HAProxy sends to each subset of a service. */
+/**
+ * Tests that HAProxy divides the requests among the instances of a service in the configured
+ * proportions.
+ */
 final class TrafficSplitTest extends ControllerFixture {
     private static final int SAMPLE_SIZE = 200;
 

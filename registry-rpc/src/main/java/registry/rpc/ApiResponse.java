@@ -53,15 +53,18 @@ public record ApiResponse(
         return new ApiResponse(200, JSON, json, List.of(), null, QueryMeta.NONE);
     }
 
-    /** A JSON encoder that uses the formatting that a request specifies. */
+    /**
+     * Encodes JSON in the format that the client has requested, either compact or indented. The
+     * request classes implement this interface.
+     */
     @FunctionalInterface
     public interface JsonFormat {
         byte[] json(@Nullable Object value);
     }
 
     /**
-     * Returns a 200 response with {@code value} as JSON, indented if the request has {@code
-     * ?pretty}.
+     * Returns a 200 response with {@code value} as JSON. The JSON is indented if the request has
+     * {@code ?pretty} or was received by an agent in development mode.
      */
     public static ApiResponse json(JsonFormat request, @Nullable Object value) {
         return json(request.json(value));

@@ -41,7 +41,8 @@ public final class ChunkWriter {
     public void write(Object client, StreamingBody content) {
         Chunk end = new Chunk(new byte[0], true);
         try {
-            // Wait for the first fetch, so that a response that is never fetched uses no quota.
+            // Hand over an empty chunk first, which blocks until the client starts fetching. This
+            // way, a response that is never fetched does not count against the quota.
             add(EMPTY);
             try (var _ = ClientQuota.RPC_RESPONSES.acquire(client, 1)) {
                 var out = new BufferedOutputStream(new ChunkOutputStream(), CHUNK_BYTES);
@@ -88,8 +89,9 @@ public final class ChunkWriter {
     /**
      * Returns the next chunk, or an empty chunk if none is ready within five seconds.
      *
-     * @throws ApiException if generating the body failed with that exception
-     * @throws IOException if generating the body failed for another reason
+     * @throws ApiException if the body could not be generated because of an API error, such as an
+     *     exhausted quota
+     * @throws IOException if the body could not be generated for any other reason
      */
     public Chunk read() throws IOException, InterruptedException {
         Chunk ready = failure == null ? chunks.poll(POLL_TIMEOUT_SECONDS, TimeUnit.SECONDS) : null;

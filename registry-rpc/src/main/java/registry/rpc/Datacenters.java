@@ -5,7 +5,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
 /**
- * The remote datacenters that a server can send requests to. The default implementation has none.
+ * The remote datacenters that a server can send requests to. The default methods behave as if there
+ * were no remote datacenters.
  */
 public interface Datacenters {
     Datacenters NONE = new Datacenters() {};

@@ -14,7 +14,10 @@ import java.util.stream.Collectors;
  * rejects the write if its own version of the route declares one of them.
  */
 public final class IgnoredParams {
-    /** The RPC parameter that carries the names, separated by commas. Every route accepts it. */
+    /**
+     * The RPC parameter that carries the comma-separated names of the dropped URL parameters. Every
+     * route accepts this parameter.
+     */
     public static final String PARAM = "_ignored";
 
     /**
@@ -27,8 +30,9 @@ public final class IgnoredParams {
     private IgnoredParams() {}
 
     /**
-     * Returns the value of {@link #PARAM} for a URL with the given parameter names, or an empty
-     * string if there is nothing to report.
+     * Returns the value to send in {@link #PARAM}: the comma-separated names from {@code urlParams}
+     * that the route does not accept. Names that no write route could declare are left out. Returns
+     * an empty string if no name remains.
      */
     public static String encode(RpcRoute route, Collection<String> urlParams) {
         return urlParams.stream()
@@ -36,7 +40,10 @@ public final class IgnoredParams {
                 .collect(Collectors.joining(","));
     }
 
-    /** Returns the names that the agent has reported in a request. */
+    /**
+     * Returns the names of the URL parameters that the agent has dropped from the request, or an
+     * empty list if it reported none.
+     */
     public static List<String> of(ServerRequest request) {
         String names = request.first(PARAM);
         return names.isEmpty() ? List.of() : List.of(names.split(","));

@@ -39,8 +39,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The maximum size of a request that is exempt from the client's quota. The per-client
-     * connection limit already bounds the memory that such requests use.
+     * The size up to which a request does not count against the quota of the client that sent it.
+     * Such small requests need no quota, because the per-client connection limit already bounds
+     * their total memory.
      */
     private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
 
@@ -222,8 +223,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Converts a transport-level rejection to an API error. A rejection normally means that the
-     * request was not processed. The exception is a rejection because the response was too large.
+     * Converts a rejection by the transport layer to an API error. A rejected request has normally
+     * not been processed. However, the transport also rejects a request after processing it if the
+     * response is too large.
      */
     private ApiException rejectionError(PeerConnection.RequestRejectedException rejection) {
         return rejection.isOverloaded()

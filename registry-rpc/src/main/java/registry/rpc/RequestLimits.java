@@ -31,10 +31,11 @@ public record RequestLimits(BodyLimits bodies) {
     private static final int MAX_QUOTED_LENGTH = 64;
 
     /**
-     * Checks all limits except the body size. These limits are fixed, so an agent also applies them
-     * before it sends a request.
+     * Checks the size of everything in a request except its body, and rejects a body on a query
+     * that takes none. These limits are not configurable, so an agent can also apply them before it
+     * sends the request to a server.
      *
-     * @throws ApiException {@code BAD_REQUEST} if a limit is exceeded
+     * @throws ApiException {@code BAD_REQUEST} if a limit is exceeded or the body is not allowed
      */
     public static void checkEnvelope(ServerRequest request) {
         checkLength("RPC method", request.route().name(), MAX_HEADER_LENGTH);

@@ -54,7 +54,8 @@ public final class RetryState {
     private final long leaderWaitTimeoutNanos;
 
     /**
-     * The {@link System#nanoTime} after which slow attempts no longer extend the retry deadline.
+     * The cutoff time for extending the retry deadline, as a {@link System#nanoTime} value. A slow
+     * attempt that fails after this time does not extend the deadline.
      */
     private final long resetCutoffNanos;
 
@@ -132,7 +133,8 @@ public final class RetryState {
                                         + TimeUnit.MILLISECONDS.toNanos(maxServerLeaderWaitMillis)
                         && nowNanos - resetCutoffNanos < 0;
         if (shouldResetDeadline) {
-            // The server presumably lost its leader only now, so the leader wait starts over.
+            // The attempt was slow, so the server presumably had a leader until shortly before the
+            // failure. Give the request the full leader wait timeout again.
             retryDeadlineNanos = nowNanos + leaderWaitTimeoutNanos;
         }
         if (error.kind() == Kind.UNKNOWN && requestId != null) {

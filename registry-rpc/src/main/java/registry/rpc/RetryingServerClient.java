@@ -48,9 +48,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     public static final int LEADER_WAIT_TIMEOUT_MILLIS = 7_000;
 
     /**
-     * The time that a server is assumed to need for a write. It only determines when {@link
-     * RetryState} stops resetting the retry deadline; {@link RemoteServer} enforces the write
-     * timeout.
+     * The longest time that a server is expected to need for a write. {@link RetryState} uses this
+     * value to compute the cutoff after which slow attempts no longer extend the retry deadline. It
+     * is not the write timeout, which {@link RemoteServer} enforces.
      */
     private static final Duration MAX_WRITE_PROCESSING_TIME = Duration.ofSeconds(30);
 
@@ -63,9 +63,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     protected static final long IDLE_CHECK_INTERVAL_MILLIS = 2_000;
 
     /**
-     * How long the health check thread waits after it is woken before it runs a check. The delay
-     * gives a new connection time to become usable. It also lets a short write complete, in which
-     * case no check is needed.
+     * The delay between waking the health check thread and running a check. The delay gives a new
+     * connection time to become usable. A short write can also complete during the delay, which
+     * makes the check unnecessary.
      */
     private static final long WAKEUP_DELAY_MILLIS = 50;
 
@@ -253,8 +253,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         long nextCheckNanos = System.nanoTime();
         try {
             while (true) {
-                // Set the flag before testing for activity to avoid a lost wakeup: a concurrent
-                // request is either seen by the test below or sees the flag and wakes this thread.
+                // Set needsWakeup before computing "idle" to avoid a lost wakeup. If a request
+                // starts concurrently, either this thread sees that request, or the request sees
+                // needsWakeup and wakes this thread.
                 needsWakeup = true;
                 boolean idle =
                         pendingWrites.get() == 0

@@ -1,7 +1,8 @@
 package registry.rpc;
 
 /**
- * A route property that controls generic request handling, in the agent's HTTP API or on a server.
+ * A flag on a route that tells the agent's HTTP API or a server how to treat the route's requests.
+ * The flags control behavior that many routes share, such as body limits and ACL filtering.
  */
 public enum RouteFlag {
     /**
@@ -48,7 +49,10 @@ public enum RouteFlag {
     DISCOVERY,
     /** The response has node or service addresses, which {@code translate_wan_addrs} rewrites. */
     ADDRESSES,
-    /** The response differs on every call, so agents do not cache it. */
+    /**
+     * The response can differ between calls even if the state has not changed, so agents do not
+     * cache it.
+     */
     UNCACHEABLE,
     /** The agent has its own HTTP handler for this route and does not simply forward it. */
     AGENT_HANDLER,

@@ -68,14 +68,14 @@ public interface RpcRoute {
     List<String> params();
 
     /**
-     * Returns the name of the metric in which agents record the duration of a call, or "" if it is
-     * not recorded.
+     * Returns the name of the metric in which agents record the duration of a write to this route,
+     * or "" if it is not recorded. The name is ignored for queries.
      */
     String timerName();
 
     /**
-     * Returns whether the route is part of the HTTP API. All other routes are internal and are
-     * called only by agents.
+     * Returns whether the route is part of the HTTP API. All other routes are internal: agents and
+     * servers call them over RPC, and they have no URL.
      */
     default boolean isPublic() {
         return path().startsWith("/");
@@ -101,8 +101,9 @@ public interface RpcRoute {
     }
 
     /**
-     * A placeholder for a requested route that this version does not declare. A server forwards
-     * such a request as usual, because the leader may run a newer version.
+     * A placeholder for a requested route that this version does not declare, or declares with a
+     * different {@code Kind}. A server forwards such a request as usual, because the leader may run
+     * a newer version.
      */
     record Unknown(String name, Kind kind) implements RpcRoute {
         @Override

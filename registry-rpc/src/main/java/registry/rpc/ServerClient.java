@@ -73,7 +73,8 @@ public interface ServerClient {
     ApiResponse call(ServerRequest request) throws InterruptedException;
 
     /**
-     * Like {@link #call(ServerRequest)}, but cancels the query after a timeout.
+     * Sends a query like {@link #call(ServerRequest)}, and cancels it if no response arrives within
+     * {@code timeout}.
      *
      * @throws ApiException TIMEOUT if there is no response in time
      */
@@ -125,7 +126,10 @@ public interface ServerClient {
         return List.of();
     }
 
-    /** Returns the freshness of the state in this process. Meaningful only on a server. */
+    /**
+     * Returns how up to date this server's state is, which determines whether it is suitable for
+     * stale reads. The result has no meaning on a client agent.
+     */
     default Freshness freshness() {
         return Freshness.CURRENT;
     }
@@ -147,8 +151,9 @@ public interface ServerClient {
     }
 
     /**
-     * Returns an explanation and a remedy if servers are reachable but this agent does not use
-     * them, for example because they belong to another cluster. Otherwise returns empty.
+     * Returns a message if this agent can reach servers but does not use them, for example because
+     * they belong to another cluster. The message explains the problem and how to fix it. Returns
+     * empty if there is no such problem.
      */
     default Optional<String> clusterProblem() {
         return Optional.empty();

@@ -151,8 +151,8 @@ public record ServerRequest(
     }
 
     /**
-     * Returns a copy with the given setting for whether the response may be a {@link
-     * StreamingBody}.
+     * Returns a copy of this request that accepts a {@link StreamingBody} response if {@code
+     * streamed} is true.
      */
     public ServerRequest streamed(boolean streamed) {
         return new ServerRequest(
@@ -184,7 +184,8 @@ public record ServerRequest(
     }
 
     /**
-     * Returns a copy for a retry that blocks only for the rest of {@link #maxWait}.
+     * Returns the request to send on a retry. For a blocking query, the time that has passed since
+     * the first attempt is subtracted from {@link #maxWait}.
      *
      * @param startNanos the {@link System#nanoTime} of the first attempt
      */

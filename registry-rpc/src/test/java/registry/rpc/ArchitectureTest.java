@@ -15,7 +15,10 @@ class ArchitectureTest {
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.rpc.(**)").should().beFreeOfCycles();
 
-    /** The root package contains requests and retries, and builds on the subpackages. */
+    /**
+     * The root package, which implements requests and retries, depends on the subpackages. A
+     * dependency in the other direction would create a cycle.
+     */
     @ArchTest
     static final ArchRule subpackagesDoNotDependOnTheRoot =
             noClasses()

@@ -7,7 +7,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ChunkWriterTest {
-    /** A number of responses that exceeds the per-client quota. */
+    /**
+     * The number of responses that are never fetched. It is larger than the per-client response
+     * quota.
+     */
     private static final int UNFETCHED_RESPONSES = 64;
 
     private static Thread startWriter(ChunkWriter writer) {

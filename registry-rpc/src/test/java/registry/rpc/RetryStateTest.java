@@ -119,7 +119,8 @@ class RetryStateTest {
         assertThat(read.recordFailure(noLeader, 0, minute)).isNull();
         assertThat(read.recordFailure(noLeader, minute, minute + 1)).isNull();
         assertThat(read.recordFailure(noLeader, 2 * minute, 2 * minute)).isEqualTo(noLeader);
-        // After the cutoff, slow failures no longer reset the deadline.
+        // This failure comes long after the query's five-minute wait time, so it no longer resets
+        // the retry deadline.
         assertThat(read.recordFailure(noLeader, 0, 10 * minute)).isEqualTo(noLeader);
     }
 

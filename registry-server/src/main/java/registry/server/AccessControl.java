@@ -87,8 +87,9 @@ final class AccessControl implements AclFilter {
             return state;
         }
         if (request.route().has(RouteFlag.UNFILTERED)) {
-            // Nothing is hidden. The filter only counts the keys that a transaction examines, so
-            // that expensive reads are throttled.
+            // This route hides no rows. The filter below accepts every key, and exists only to
+            // count the keys that a transaction examines, so that expensive reads can be
+            // throttled.
             var all = new FilteredTables(state, new HashMap<>(state.tables()), onRow);
             all.addFiltered(KvTable.PAIRS, row -> true);
             return all.toState(state.indexes());
@@ -103,8 +104,8 @@ final class AccessControl implements AclFilter {
     /**
      * Returns whether the response should report that ACLs filtered its results.
      *
-     * <p>The request may name a service or node that the caller may not read. In that case the
-     * return value depends only on the caller's permissions, so it does not reveal whether the
+     * <p>If the request names a service or node that the caller may not read, the result depends
+     * only on the caller's permissions. This prevents the caller from finding out whether that
      * service or node exists.
      */
     @Override
@@ -125,8 +126,9 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Returns the indexes that the caller may see. If the requested service is hidden, its index is
-     * removed, because the index would reveal that the service exists.
+     * Returns the blocking query indexes that the caller may see. If the caller may not read the
+     * requested service, that service's index is omitted, because it would reveal that the service
+     * exists.
      */
     private PSortedMap<String, Long> indexes(
             State state, Authorizer caller, ServerRequest request) {

@@ -48,8 +48,8 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /**
- * A server, which connects the state machine, consensus and the {@link Features}, and handles
- * requests.
+ * The core of a server agent. It handles requests, and wires together the state machine, the
+ * consensus layer and the {@link Features}.
  */
 public final class Server implements ServerClient, AutoCloseable {
 
@@ -152,8 +152,9 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /**
-     * Wraps a proposer so that it wakes the leader tasks after a command that can make the catalog
-     * disagree with gossip.
+     * Returns a proposer that wakes the leader tasks whenever the catalog may have to be reconciled
+     * with gossip. This is the case after an agent has created its node, after a snapshot restore,
+     * and after a node or its serfHealth check has been deregistered.
      */
     private Proposer wakingLeaderTasks(Proposer log) {
         return new Proposer() {
@@ -203,8 +204,8 @@ public final class Server implements ServerClient, AutoCloseable {
         State state = store.current();
         ApiResponse response =
                 handlers.handle(state, access.resolve(state, request.credential()), request);
-        // Leadership is checked last, so that errors that need no leader, such as "ACL support
-        // disabled", take precedence.
+        // Check leadership after running the handler, so that a more specific error such as "ACL
+        // support disabled" takes precedence over "No cluster leader".
         if (!consensus.isReadyLeader()) {
             throw ApiException.noLeader();
         }

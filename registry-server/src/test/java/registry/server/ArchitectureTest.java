@@ -96,10 +96,14 @@ class ArchitectureTest {
                     .resideInAPackage("com.alipay..");
 
     /**
-     * Forbids two unsafe JRaft features. The first is changing several peers at once: a read index
-     * checks only a quorum of the newest configuration, and after such a change that quorum need
-     * not overlap the old one. The second is lease-based reads, which allow two leaders if a clock
-     * stops.
+     * Forbids two unsafe JRaft features:
+     *
+     * <ul>
+     *   <li>Changing several peers at once. A ReadIndex request checks only a quorum of the newest
+     *       configuration. After such a change, that quorum may not overlap a quorum of the old
+     *       configuration.
+     *   <li>Lease-based reads. If a clock stops, two servers can both serve reads as the leader.
+     * </ul>
      */
     @ArchTest
     static final ArchRule unsafeJraftFeaturesAreNotUsed =

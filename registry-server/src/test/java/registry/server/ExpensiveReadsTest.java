@@ -76,8 +76,8 @@ class ExpensiveReadsTest {
     static Stream<ServerRequest> expensiveReads() {
         return Stream.of(
                 getTree("k"),
-                // These reads have small, cached responses, but their index is computed from all
-                // keys.
+                // The two KV reads have small, cached responses. They are still expensive, because
+                // computing their index visits every key with the prefix.
                 read("GET /v1/kv/", "k", "recurse"),
                 read("GET /v1/kv/", "k", "keys"),
                 read("GET /v1/catalog/nodes", "", "filter=Node matches \"a{100}\""),
@@ -113,8 +113,8 @@ class ExpensiveReadsTest {
     @Test
     void cheapReadsNeedNoPermit() throws InterruptedException {
         try (var _ = occupy()) {
-            // The prefix "k/1" has more than a hundred keys, but the caller's rules allow none of
-            // them, so the read is cheap.
+            // More than a hundred keys start with "k/1". Reading that prefix is still cheap,
+            // because the ACL rules alone show that the caller may read none of them.
             for (ServerRequest request :
                     new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
                 assertThat(TestServer.get(test.callAsync(request.withClient(FLOODER))).status())

@@ -67,11 +67,13 @@ import registry.server.txn.TxnEndpoint;
 import registry.server.upgrade.FeatureLevelOp;
 
 /**
- * Property test: every accepted command can be written to a snapshot and read back.
+ * A property test that verifies that the state can be written to a snapshot and read back after any
+ * accepted command.
  *
- * <p>Commands and routes are discovered by reflection, and each must succeed at least once. A new
- * one therefore fails this test until {@link #VALID} and {@link #BODIES} can produce valid input
- * for it. {@code -Dregistry.seed} repeats a run.
+ * <p>The test discovers all commands and routes automatically. Each of them must succeed at least
+ * once, except for the routes in {@code NEVER_SUCCEED}. If you add a command or a route, extend
+ * {@link #VALID} and {@link #BODIES} so that the test can generate valid input for it. Set {@code
+ * -Dregistry.seed} to repeat a run.
  */
 class ExtremeValuesTest {
     private static final int MIN_ROUNDS = 6;
@@ -114,7 +116,8 @@ class ExtremeValuesTest {
                     entry("Snapshot.Drop", RestoreOp.Drop.class));
 
     /**
-     * The routes that store nothing and cannot succeed on a single server. They are still called.
+     * The routes that cannot succeed in this test, for example because they need a second server.
+     * The test still calls them, but does not require a successful response.
      */
     private static final Set<String> NEVER_SUCCEED =
             Set.of(
@@ -180,8 +183,8 @@ class ExtremeValuesTest {
                     entry("Login.MethodIndex", List.of("999999999")),
                     entry("Roles", List.of()),
                     entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
-                    // The test cannot delete some policies by ID, so provide enough names that
-                    // they do not run out.
+                    // Policy names must be unique, and the test cannot delete every policy that it
+                    // creates. Provide several names, so that an unused name remains available.
                     entry("AclPolicy.Name", strings("a", "a", "b", "c", "d", "e", "f")),
                     entry("TemplateName", strings("builtin/dns")),
                     entry(
@@ -270,8 +273,7 @@ class ExtremeValuesTest {
         } else if (field.equals("Stage.Bytes")) {
             return strings(Base64.getEncoder().encodeToString(archive));
         } else if (Set.of("Op.Node", "OfNode.Node").contains(field)) {
-            return null; // In these records the field is an object, unlike other fields with the
-            // same name.
+            return null; // Here, "Node" is an object and not a node name.
         }
         return VALID.getOrDefault(field, VALID.get(field.substring(field.indexOf('.') + 1)));
     }
@@ -289,7 +291,8 @@ class ExtremeValuesTest {
                                 .filter(route -> route.kind() != RpcRoute.Kind.QUERY)
                                 .toList();
                 for (int i = 0; i < 8 * writes.size(); i++) {
-                    // Most of the state's variety comes from the routes with large bodies.
+                    // Make every fourth write a catalog registration, because its large body adds
+                    // the most variety to the state.
                     send(
                             i % 4 == 0 ? CatalogEndpoint.REGISTER_OWN : json.pick(writes),
                             neverSucceeded);
@@ -396,7 +399,10 @@ class ExtremeValuesTest {
         return type == Authorization.class ? "[" + json.object(type) + "]" : json.object(type);
     }
 
-    /** The health summary parses the KV values that registry-haproxy writes. */
+    /**
+     * Writes a random registry-haproxy status report to the KV store. The health summary parses
+     * these reports, so it must tolerate extreme values in them.
+     */
     private void writeHaproxyReport() throws Exception {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         String report =
@@ -422,8 +428,9 @@ class ExtremeValuesTest {
                     round < MIN_ROUNDS || round < MAX_ROUNDS && !neverApplied.isEmpty();
                     round++) {
                 for (int i = 0; i < 8 * types.size(); i++) {
-                    // Start with one valid command of each type. ACL bootstrap succeeds only once,
-                    // so a later valid attempt could be too late.
+                    // Start with one valid command of each type. ACLs can be bootstrapped only
+                    // once, so random commands that ran first could prevent the bootstrap command
+                    // from ever succeeding.
                     boolean firstPass = round == 0 && i < types.size();
                     json.setExtremeRate(firstPass ? 0 : json.pick(EXTREME_RATES));
                     Class<? extends Op<?>> type =

@@ -243,9 +243,9 @@ class IndexRulesTest {
     }
 
     /**
-     * A response may change only together with its index, the index never decreases, and a change
-     * wakes blocking queries. A second server with the same state verifies that no outdated
-     * response is served from the cache.
+     * Verifies three rules under random writes: a changed response has a higher index, the index
+     * never decreases, and a change wakes blocking queries. To detect outdated cached responses,
+     * the test compares each response with that of a second server with the same state.
      */
     @Test
     void changedResponseHasHigherIndexAndWakesBlockingQuery() throws Exception {
@@ -288,7 +288,10 @@ class IndexRulesTest {
         }
     }
 
-    /** Returns the snapshot size without the health history, which retains names by design. */
+    /**
+     * Returns the size of a snapshot without the health history. The history is excluded because it
+     * keeps the names of deregistered nodes and services by design.
+     */
     private long snapshotSize() throws Exception {
         var out = new ByteArrayOutputStream();
         test.consensus.applier().snapshot().writeTo(out);

@@ -103,7 +103,8 @@ class PermissionChangeTest {
         assertThat(new String(more.body(), UTF_8)).contains("one", "shared").doesNotContain("two");
         assertThat(more.index()).isGreaterThan(index);
 
-        // A permission change that occurs between two reads must also be detected.
+        // Change the permissions while no query is blocked. The next blocking query must still
+        // notice the change and return.
         policy(id, "p", services("one"));
         var less =
                 TestServer.get(
@@ -133,8 +134,9 @@ class PermissionChangeTest {
         policy("", "second", services("two"));
         String[] secrets = {"token=" + token("first")[1], "token=" + token("second")[1]};
 
-        // The epoch is odd from just before the first token gains access to the shared service
-        // until just after the token loses that access.
+        // An odd epoch means that the first token may currently be allowed to read the shared
+        // service. The epoch is incremented before the permission is granted and again after it is
+        // revoked.
         var epoch = new AtomicInteger();
         var running = new CompletableFuture<Void>();
         Thread changes =

@@ -38,9 +38,9 @@ import registry.server.state.State;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Tests each route three ways: without a token, with all permissions except a required one, and
- * with exactly the required permissions. In this test, the secret of a token is the text of its
- * rules.
+ * Tests the permissions that the routes require. Each request is sent without a token, with one
+ * required permission missing, and with exactly the required permissions. For simplicity, a token's
+ * secret is the text of its ACL rules.
  */
 class PermissionsTest {
     private static final String DENIED = "Permission denied";
@@ -56,8 +56,8 @@ class PermissionsTest {
      * @param method the name of the route
      * @param needs the rules that grant exactly the required permissions
      * @param send sends the request and returns the response as text
-     * @param shows text that the response contains only with those permissions; empty if the
-     *     request is denied without them
+     * @param shows for a route that filters its results, text that appears in the response only if
+     *     the caller has the permissions. It is empty for a route that denies the request instead.
      */
     private record Case(
             String method, List<String> needs, Function<TestServer, String> send, String shows) {}
@@ -301,7 +301,8 @@ class PermissionsTest {
                         .filter(rule -> !rule.startsWith(resource))
                         .filter(rule -> !need.equals(WEB) || !rule.startsWith("node"))
                         .filter(rule -> !need.equals(NODE) || !rule.startsWith("service"))
-                        // acl:write also shows all prepared queries.
+                        // Omit acl:write when testing a query permission, because acl:write also
+                        // allows reading all prepared queries.
                         .filter(rule -> !resource.equals("query") || !rule.startsWith("acl"))
                         .collect(Collectors.joining("\n"));
         return need.contains("{")
@@ -372,8 +373,8 @@ class PermissionsTest {
     }
 
     /**
-     * Sends every body to every write route, with and without a name, as a caller that may only
-     * read.
+     * Calls every route with a read-only token, using each combination of several request bodies
+     * and names in the path. None of these calls may append to the Raft log.
      */
     @Test
     void callerWithoutWritePermissionCannotAppendToLog() {

@@ -7,8 +7,8 @@ import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * A JUnit extension that makes {@code await()} poll with a backoff from 1 ms, instead of waiting
- * 100 ms first.
+ * A JUnit extension that speeds up Awaitility's {@code await()}. Polling uses exponential backoff
+ * from 1 ms to 100 ms, instead of the default fixed interval of 100 ms.
  */
 public final class QuickPolls implements BeforeAllCallback {
     private static final Duration INITIAL_INTERVAL = Duration.ofMillis(1);

@@ -3,7 +3,7 @@ package registry.server;
 import java.util.Objects;
 import registry.rpc.RpcRoute;
 
-/** Looks up routes for table-driven tests, which list them by name. */
+/** A helper that finds routes by name, so that tests can list routes as strings. */
 public final class TestRoutes {
     private TestRoutes() {}
 

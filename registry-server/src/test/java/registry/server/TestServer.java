@@ -199,7 +199,10 @@ public final class TestServer implements AutoCloseable {
         return write("PUT /v1/catalog/register", json);
     }
 
-    /** Registers a node as its own agent does. */
+    /**
+     * Sends a catalog registration through the internal route that agents use to register their own
+     * node.
+     */
     public boolean registerAsAgent(String json) {
         return write(CatalogEndpoint.REGISTER_OWN.name(), json);
     }

@@ -50,8 +50,8 @@ class WakeUpTest {
         assertThat(TestServer.get(health).index()).isGreaterThan(2);
         assertThat(services).isNotDone();
         assertThat(instances).isNotDone();
-        // A new read shows that the index has advanced. A change to the instance then wakes both
-        // queries.
+        // The check updates have advanced the index without waking the two catalog queries. A
+        // change to the service instance must wake both.
         assertThat(test.index("GET /v1/catalog/service/", "web")).isEqualTo(102);
         service("n1", "web", 2);
         assertThat(TestServer.get(services).index()).isEqualTo(103);
@@ -149,7 +149,8 @@ class WakeUpTest {
                                         "s" + i % 4,
                                         before + 1,
                                         maxWait);
-                // The last eight writes touch each name once.
+                // Each watcher runs until it sees one of the eight final writes below. Those
+                // writes change each watched key prefix and service once.
                 var watcher = new Watcher(request, before + writes / 5 + 1);
                 all.add(watcher);
                 seen.add(new TestServer.Pending(watcher));

@@ -91,8 +91,9 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
 
     /**
      * Removes all keys, sessions, prepared queries, services and checks, except for the built-in
-     * {@code consul} service and serfHealth checks. Also restarts killed agents and resumes frozen
-     * ones. Raft indexes are not reset.
+     * {@code consul} service and serfHealth checks. Catalog nodes that are not agents of this
+     * cluster are removed too. Also restarts killed agents and resumes frozen ones. Raft indexes
+     * are not reset.
      */
     public void reset() {
         send("reset");

@@ -36,9 +36,10 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
      * @param name the JSON field name
      * @param spellings the name and its aliases, normalized by {@link
      *     RequestBodyDecoder#normalizeName}
-     * @param unwrapped whether the component's fields appear directly in the enclosing object
-     * @param inherited the components of the records that this component lists in {@link
-     *     InheritsFields}, or an empty list if it lacks that annotation
+     * @param unwrapped whether the component's fields appear directly in the enclosing JSON object
+     * @param inherited the additional fields that this component collects. These are the components
+     *     of the record types named in its {@link InheritsFields} annotation. The list is empty if
+     *     there is no such annotation.
      * @param defaultValue the value to use if the field is missing
      */
     record Component(

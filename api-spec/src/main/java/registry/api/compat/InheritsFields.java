@@ -6,8 +6,9 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Lets a record accept the JSON fields of the given records in addition to its own. The annotated
- * component receives these additional fields as a map from field name to raw JSON.
+ * Marks a map component that collects additional JSON fields. The enclosing record accepts its own
+ * fields and also the fields of every record type listed in {@code value}. The decoder stores the
+ * additional fields in the map as raw JSON, keyed by field name.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)

@@ -25,9 +25,9 @@ import registry.api.json.Json;
 
 /**
  * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are matched
- * regardless of case and underscores, and null is the same as a missing field. Unknown fields are
- * rejected by default. Decoding errors have status 400, and their messages start with {@code
- * Request decode failed:}.
+ * regardless of case and underscores. A field whose value is null is read as if it were missing,
+ * but {@code has} still reports it. Unknown fields are rejected by default. Decoding errors have
+ * status 400, and their messages start with {@code Request decode failed:}.
  */
 public final class RequestBodyDecoder {
     /**
@@ -39,7 +39,10 @@ public final class RequestBodyDecoder {
 
     private static final JsonFactory FACTORY = factory();
 
-    /** The values that are decoded as null if the component is nullable. */
+    /**
+     * The values that count as empty. A nullable record component is set to null if its field has
+     * one of these values.
+     */
     private static final Set<Object> EMPTY_VALUES =
             Set.of("", Duration.ZERO, Json.mapper().createObjectNode());
 
@@ -112,7 +115,9 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Reads an object with {@code reader}, which must read or ignore every allowed field.
+     * Parses a JSON object and passes a decoder for its fields to {@code reader}. Returns the
+     * result of {@code reader}. Any field that {@code reader} neither reads nor ignores counts as
+     * unknown.
      *
      * @throws ApiException with {@code BAD_REQUEST} if the JSON is invalid or has an unknown field
      */
@@ -182,15 +187,18 @@ public final class RequestBodyDecoder {
         }
     }
 
-    /** Returns whether a field is present, even with a null value, and has not been read yet. */
+    /**
+     * Returns whether the object has an unread field with this name. A field whose value is null
+     * counts as present.
+     */
     public boolean has(String name) {
         return unread.containsKey(normalizeName(name));
     }
 
     /**
-     * Decodes a record from the fields that correspond to its components. In the result, only
-     * {@code @Nullable} components and timestamps can be null. Timestamps in a request are always
-     * ignored.
+     * Decodes a record by reading one field for each of its components. Components of type {@code
+     * Instant} are always null, because timestamps in a request are ignored. Any other component
+     * can be null only if it is {@code @Nullable}.
      */
     public <T> T record(Class<T> type) {
         GoRecord description = GoRecord.BY_CLASS.get(type);
@@ -214,7 +222,7 @@ public final class RequestBodyDecoder {
         }
         GoValue value = take(part.spellings());
         if (part.type() == Instant.class) {
-            return null; // Timestamps are set by servers and agents.
+            return null; // Ignore timestamps in requests. Only servers and agents set them.
         }
         if (part.nullable()) {
             Object read = value == null ? "" : value.as(part.type());
@@ -222,7 +230,8 @@ public final class RequestBodyDecoder {
                     ? null
                     : read;
         }
-        // Go clients send unset structs with all their fields at zero values.
+        // Go clients encode an unset struct as an object in which every field has its zero value.
+        // Treat such an object as a missing field.
         return value == null || part.isRecord() && value.isUnset()
                 ? part.defaultValue()
                 : value.as(part.type());
@@ -241,7 +250,7 @@ public final class RequestBodyDecoder {
         return fields;
     }
 
-    /** Reads a string field, which is empty if it is missing. */
+    /** Reads a string field. Returns an empty string if the field is missing or null. */
     public String text(String name) {
         return Objects.requireNonNullElse(optional(name, String.class), "");
     }
@@ -252,7 +261,7 @@ public final class RequestBodyDecoder {
         return value == null ? null : type.cast(value.as(type));
     }
 
-    /** Reads an array field, which is empty if it is missing. */
+    /** Reads an array field. Returns an empty list if the field is missing or null. */
     @SuppressWarnings("unchecked")
     public <T> List<T> list(String name, Class<T> type) {
         GoValue value = take(List.of(normalizeName(name)));

@@ -26,8 +26,8 @@ public final class WatchJsonDefaults {
     private WatchJsonDefaults() {}
 
     /**
-     * Returns a copy of a key-value pair whose {@code Session} is an empty string if it was
-     * missing.
+     * Returns a copy of a key-value pair. If the pair has no {@code Session} field, the copy has
+     * that field with an empty string.
      */
     public static JsonNode pair(JsonNode pair) {
         ObjectNode shaped = pair.deepCopy();

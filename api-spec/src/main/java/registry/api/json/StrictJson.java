@@ -44,10 +44,10 @@ public final class StrictJson {
     private StrictJson() {}
 
     /**
-     * Reads a record from a part of an array.
+     * Reads a record from the {@code length} bytes of {@code json} that start at {@code offset}.
      *
      * @throws UnknownFieldException if the JSON has an unknown field or enum constant
-     * @throws UncheckedIOException if the JSON is invalid in another way
+     * @throws UncheckedIOException if the JSON is invalid for any other reason
      */
     public static <T> T read(byte[] json, int offset, int length, Class<T> type) {
         Decoder decoder = DECODERS.get(type);

@@ -10,7 +10,10 @@ import com.fasterxml.jackson.databind.SerializerProvider;
 import java.io.IOException;
 import java.math.BigInteger;
 
-/** Maps JSON numbers from 0 to 2⁶⁴-1 to the bits of a {@code long}. */
+/**
+ * JSON serialization of unsigned 64-bit integers that are stored in a {@code long}. Values of 2⁶³
+ * and above are negative in Java, but positive in JSON.
+ */
 public final class UnsignedLongJson {
     private UnsignedLongJson() {}
 

@@ -13,9 +13,10 @@ import java.util.Map;
 import reactor.core.publisher.Flux;
 
 /**
- * Tests Micronaut's discovery across datacenters. The service has an instance on port 2 in the
- * remote datacenter. The client must switch to a local instance on port 1 when it is registered,
- * and switch back when it is deregistered.
+ * Tests Micronaut's service discovery across datacenters. Initially, the service has one instance,
+ * which is in the remote datacenter and has port 2. The test registers a local instance with port 1
+ * and expects the client to switch to it. The test then deregisters the local instance and expects
+ * the client to switch back.
  *
  * <p>The only argument is the HTTP port of the local agent.
  */

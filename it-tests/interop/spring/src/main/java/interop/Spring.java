@@ -125,8 +125,9 @@ public class Spring {
                                                 + System.getenv("CLIENT_TOKEN"),
                                         "--spring.cloud.consul.port="
                                                 + System.getenv("REGISTRY_PORT"),
-                                        // The watch polls the configuration contexts one after
-                                        // another, and blocks this many seconds on each.
+                                        // Keep the wait time short. Spring's configuration watch
+                                        // sends one blocking query for each KV prefix in turn, and
+                                        // each query can block for this many seconds.
                                         "--spring.cloud.consul.config.watch.wait-time=1",
                                         "--spring.cloud.consul.config.watch.delay=100",
                                         "--spring.cloud.consul.discovery.hostname=127.0.0.1",

@@ -157,7 +157,8 @@ final class AccessControlIT {
                                 .formatted(WORKER_TOKEN);
                 assertThat(put(nodes.getFirst(), "/v1/acl/token", token)).contains(WORKER_TOKEN);
                 for (Node node : nodes) {
-                    // This token applies to the services that were registered without a token.
+                    // The agent uses this token for services that are defined in configuration
+                    // files and have no token of their own.
                     put(
                             node,
                             "/v1/agent/token/config_file_service_registration",

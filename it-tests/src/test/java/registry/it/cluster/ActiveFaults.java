@@ -15,8 +15,8 @@ final class ActiveFaults {
     private volatile boolean faultFree = true;
 
     /**
-     * Records the start of a fault on these nodes. Workloads must not expect responses from all
-     * nodes until {@link #clear} is called.
+     * Records that a fault has started on the given nodes. Until {@link #clear} is called,
+     * workloads must tolerate missing responses.
      */
     void begin(Collection<Node> nodes) {
         faultFree = false;

@@ -21,8 +21,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Tests a firewall that blocks the server port (8300). Gossip and the outbound connections of the
- * blocked server keep working.
+ * Tests how the cluster behaves when a firewall blocks connections to the server RPC port (8300).
+ * The tests block a server's incoming or outgoing connections. Gossip is not blocked.
  */
 @ExtendWith(NodeLogs.class)
 final class ClosedPortIT {
@@ -61,8 +61,9 @@ final class ClosedPortIT {
         cluster.closePort(List.of(leader), cluster.nodes());
         await().atMost(TIMEOUT)
                 .until(() -> cluster.leader().filter(followers::contains).isPresent());
-        // The former leader accepts no connections, so it forwards requests through another
-        // server.
+        // Writes must also succeed on the former leader. The new leader cannot connect to that
+        // server, so the server does not know who the leader is. It relays requests through any
+        // server that it can reach.
         for (Node node : cluster.nodes()) {
             await().atMost(TIMEOUT)
                     .untilAsserted(() -> assertThat(write(node).text()).contains("true"));
@@ -76,8 +77,9 @@ final class ClosedPortIT {
     }
 
     /**
-     * Kills one follower and blocks the outbound connections of the other. The leader must not
-     * transfer leadership, because no other server could reach a quorum.
+     * Verifies that the leader does not transfer leadership when no other server could win an
+     * election. The test kills one follower, and blocks the other follower from connecting to any
+     * server.
      */
     @Tag("soak")
     @Test

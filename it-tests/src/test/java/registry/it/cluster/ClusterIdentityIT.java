@@ -42,8 +42,8 @@ final class ClusterIdentityIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /**
-     * How long a client's servers must be unreachable before the client may switch to another
-     * cluster.
+     * How long a client agent's servers must be unreachable before the agent may switch to an
+     * unrelated cluster. The value matches {@code ClusterSelector.ADOPTION_TIMEOUT}.
      */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
@@ -100,8 +100,9 @@ final class ClusterIdentityIT {
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
             eventually().untilAsserted(() -> assertReportsTwoClusters(server));
 
-            // The stored cluster ID takes precedence over the join address, even if only the stray
-            // server responds.
+            // Restart the client with the stray server as its only join address, while the
+            // production server is down. The client has stored the ID of the production cluster,
+            // so it must not switch to the stray cluster.
             cluster.kill(List.of(server, client));
             client.agent().reconfigure("retry_join", List.of(stray.address()));
             client.spawn();
@@ -146,9 +147,9 @@ final class ClusterIdentityIT {
 
             server.kill();
 
-            // The client has joined the stray server, but must not switch to the stray cluster.
-            // The stray server cannot be a replacement, because it was already responding while
-            // the client's own server was running.
+            // The client must not switch to the stray cluster, although its own server is now
+            // down. The client saw both servers running at the same time, so it knows that the
+            // stray server does not replace its own server.
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
@@ -214,8 +215,8 @@ final class ClusterIdentityIT {
                     };
             consistently(clustersAreSeparate);
 
-            // The dead host's address is stored in the server's serf/members.json. A restarted
-            // server contacts that address, and the clusters must still stay separate.
+            // A restarted server contacts the addresses in its serf/members.json, which include
+            // the reused address. The clusters must stay separate even then.
             server.kill();
             server.restart();
             consistently(clustersAreSeparate);
@@ -314,8 +315,9 @@ final class ClusterIdentityIT {
             client.spawn();
             awaitCluster(client, "second recovery", "production");
 
-            // The client's join addresses point to the old servers. Those servers never contact
-            // the recovered cluster.
+            // Stop the recovered cluster before starting the old servers, so that they never learn
+            // that they were replaced. The client must not return to the old servers, although
+            // they are among its join addresses.
             cluster.kill(List.of(client, cluster.node("s1")));
             cluster.servers().subList(1, 3).forEach(Node::spawn);
             awaitCluster(cluster.node("s2"), "production", "second recovery");
@@ -354,8 +356,9 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Runs a recovery drill on a copy of a production server's disk. The copy has that server's
-     * node ID, join addresses and member list, but must not affect the production cluster.
+     * Verifies that practicing a {@code peers.json} recovery on a copy of a production server's
+     * disk does not affect the production cluster. The server that runs on the copy has the same
+     * node ID, join addresses and member list as the original server.
      */
     @Tag("soak")
     @ParameterizedTest

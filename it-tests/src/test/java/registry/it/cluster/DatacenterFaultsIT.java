@@ -42,8 +42,8 @@ final class DatacenterFaultsIT {
     private record RequestResult(String method, long startNanos, long millis, String failure) {}
 
     /**
-     * Background load that reads and writes one key, with one thread for each method and a pause of
-     * 100 ms between requests.
+     * A background load generator with two threads, one that reads a key and one that writes it.
+     * Each thread pauses for 100 ms between requests.
      */
     private static final class BackgroundLoad implements AutoCloseable {
         private final ConcurrentLinkedQueue<RequestResult> results = new ConcurrentLinkedQueue<>();
@@ -200,8 +200,9 @@ final class DatacenterFaultsIT {
                 assertAllSucceeded(
                         "local datacenter during the remote faults", localLoad.drain(), 5_000);
             }
-            // Measure idle traffic first. Stale reads of a remote datacenter are cached and
-            // refreshed in the background for a while, which would add traffic.
+            // Measure the idle traffic before the test sends any stale read. A stale read of a
+            // remote datacenter creates a cache entry, and the background refresh of that entry
+            // would add traffic.
             assertIdleTrafficIsLow(localServers.getFirst(), remoteServers);
             assertReadTakesOneRoundTrip(cluster, client, remoteServers);
             assertPartitionIsReported(cluster, client, localServers.getFirst(), remoteServers);
@@ -298,7 +299,10 @@ final class DatacenterFaultsIT {
                 .equals("true");
     }
 
-    /** Verifies that a read takes a single round trip over a WAN link with 60 ms of latency. */
+    /**
+     * Verifies that a read of a remote datacenter needs only one WAN round trip. With a round-trip
+     * time of 60 ms, the median latency must be below 120 ms.
+     */
     private static void assertReadTakesOneRoundTrip(
             Cluster cluster, Node client, List<Node> remoteServers) throws Exception {
         remoteServers.forEach(node -> cluster.delay(node, Duration.ofMillis(30)));

@@ -13,19 +13,22 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares discovery responses with the instances that are really alive. It performs no I/O; {@link
- * DiscoveryWorkload} supplies the responses. An instance is identified by its IP address. The
- * checker enforces three rules:
+ * Compares service discovery responses with the instances that are really alive. This class
+ * performs no I/O; {@link DiscoveryWorkload} supplies the responses. An instance is identified by
+ * its IP address. The checker enforces three rules:
  *
  * <ol>
  *   <li><b>Convergence.</b> Each call to {@link #expect} starts a deadline. After the deadline,
  *       every agent that can reach a quorum must list exactly the live instances. A failed query is
- *       a violation only if the agent's earlier responses to that query had not converged.
- *   <li><b>One cluster.</b> Every response must list only known instances. It must also include the
- *       marker, an instance that exists only in the agents' own cluster.
- *   <li><b>Accurate staleness.</b> Once any agent has returned an index, all lower indexes are
- *       outdated. If a later response has an outdated index, its reported age must be at least the
- *       time since that index became outdated, minus a tolerance.
+ *       ignored if the latest response to the same query was correct.
+ *   <li><b>One cluster.</b> A response must never come from another cluster. It must list only
+ *       instances that were passed to {@link #addInstance}. After {@link #requireMarker}, it must
+ *       also list the marker, which is an instance that is registered only in the cluster under
+ *       test.
+ *   <li><b>Accurate staleness.</b> A response must not claim to be fresher than it is. An index
+ *       becomes outdated when any agent returns a higher index. A response with an outdated index
+ *       must report an age ({@code X-Consul-LastContact}) of at least the time since then, minus a
+ *       tolerance.
  * </ol>
  *
  * <p>Times are values of {@link System#nanoTime}. This class is thread-safe.
@@ -55,11 +58,12 @@ final class DiscoveryChecker {
     record Response(Set<String> passing, long index, Duration age) {}
 
     /**
-     * The correct response during the current fault.
+     * The instances that agents are expected to list in the current phase of the test.
      *
+     * @param fault a description of the phase, for violation messages
      * @param agents the names of the agents that can reach a quorum
      * @param passing the instances that these agents must list
-     * @param unspecified the instances that they may list or omit
+     * @param unspecified the instances that these agents may either list or omit
      */
     record Expectation(
             String fault, Set<String> agents, Set<String> passing, Set<String> unspecified) {}
@@ -68,7 +72,10 @@ final class DiscoveryChecker {
     private final Duration ageTolerance;
     private final Set<String> knownInstances = new TreeSet<>();
 
-    /** The time at which each index was first received. A higher index has a later time. */
+    /**
+     * The time at which each index was first seen in a response. An index is recorded only if it is
+     * higher than all earlier ones.
+     */
     private final NavigableMap<Long, Long> indexSeenAt = new TreeMap<>();
 
     /**
@@ -129,12 +136,18 @@ final class DiscoveryChecker {
         pending.clear();
     }
 
-    /** Returns whether the latest response of every expected source is correct. */
+    /**
+     * Returns whether every agent in the current expectation has returned the correct instances in
+     * its latest response to each kind of query.
+     */
     synchronized boolean hasConverged() {
         return pending.isEmpty();
     }
 
-    /** Records a violation for each source that has not converged, even if its query is hanging. */
+    /**
+     * Records a violation for each source that has not converged. This also covers sources whose
+     * query hangs and therefore never produces a response to check.
+     */
     synchronized void reportPending(long now) {
         pending.keySet().forEach(source -> reportDivergence(source, now));
     }
@@ -174,7 +187,10 @@ final class DiscoveryChecker {
         return List.copyOf(violations.values());
     }
 
-    /** Returns whether the response comes from the agent's own cluster. */
+    /**
+     * Returns whether the response comes from the cluster under test. Records a violation if the
+     * response lists an unknown instance or lacks the required marker.
+     */
     private boolean checkCluster(Source source, long sent, Response response) {
         Set<String> foreign = difference(response.passing(), knownInstances);
         if (!foreign.isEmpty()) {

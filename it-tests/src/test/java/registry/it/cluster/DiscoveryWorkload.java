@@ -30,15 +30,20 @@ import registry.it.cluster.DiscoveryChecker.Response;
 import registry.it.cluster.DiscoveryChecker.Source;
 
 /**
- * Runs one instance of the service {@code web} on every node, queries DNS and the health API of
- * every agent, and passes the responses to a {@link DiscoveryChecker}. An instance is a TCP
- * listener in this JVM, so the test knows which instances are alive. Call it from the test's thread
- * only.
+ * A workload that verifies service discovery. It runs one instance of the service {@code web} on
+ * every node. It queries every agent through DNS and the health API, and passes the responses to a
+ * {@link DiscoveryChecker}. Each instance is a TCP listener in this JVM, so the test knows which
+ * instances are alive.
+ *
+ * <p>Only the test thread may call the methods of this class.
  */
 final class DiscoveryWorkload extends Workload {
     private static final int PORT = 8080;
 
-    /** The value of the {@code service} configuration key that every node needs. */
+    /**
+     * The definition of the service {@code web}. Every node must have this definition in its {@code
+     * service} configuration key.
+     */
     static final Map<String, Object> SERVICE =
             Map.of(
                     "name",
@@ -49,9 +54,9 @@ final class DiscoveryWorkload extends Workload {
                     Map.of("tcp", "127.0.0.1:" + PORT, "interval", "1s"));
 
     /**
-     * The value of the {@code service} configuration key for an agent of another cluster. The
-     * instance has a fixed address, so the checker recognizes it as foreign even if its agent
-     * reuses the address of a cluster node.
+     * The definition of the service {@code web} for agents of other clusters. It sets an explicit
+     * address that no node of the cluster under test has. The checker can therefore recognize the
+     * instance as foreign even if its agent has taken over the address of such a node.
      */
     static final Map<String, Object> FOREIGN_SERVICE =
             Map.of("name", "web", "address", "192.0.2.1");
@@ -124,17 +129,22 @@ final class DiscoveryWorkload extends Workload {
                                 .isOk());
     }
 
-    /** Requires the latest marker in every response. Call it after {@link #awaitConvergence}. */
+    /**
+     * Requires all later responses to list the instance that {@link #addMarker} registered most
+     * recently. Call {@link #awaitConvergence} first, so that the instance has reached all agents.
+     */
     void requireMarker() {
         checker.requireMarker(markers.getLast(), System.nanoTime());
     }
 
     /**
-     * Declares the state of the agents and restarts the deadline. Agents that are in neither
-     * collection are expected to be running and able to reach a quorum.
+     * Declares which agents can currently reach a quorum, and restarts the convergence deadline.
+     * Agents that are in neither collection must be running and able to reach a quorum.
      *
-     * @param disconnected agents that are stopped or cannot reach a quorum
-     * @param unspecified agents that may be connected or disconnected
+     * @param fault a description of the current phase of the test, for violation messages
+     * @param disconnected the agents that are stopped or cannot reach a quorum
+     * @param unspecified the agents whose state is unknown. Their instances may be listed or
+     *     omitted.
      */
     void expect(String fault, Collection<Node> disconnected, Collection<Node> unspecified) {
         var agents = new TreeSet<String>();
@@ -260,7 +270,8 @@ final class DiscoveryWorkload extends Workload {
         try {
             client.put("/v1/catalog/register", registration.getBytes(UTF_8), QUERY_TIMEOUT);
         } catch (IOException e) {
-            // Ignore the failure, because the workers of the other servers also advance the index.
+            // A failed update is harmless, because the same update is also sent through the other
+            // servers.
         }
         LockSupport.parkNanos(QUERY_INTERVAL.multipliedBy(2).toNanos());
     }

@@ -187,8 +187,9 @@ final class FailoverIT {
         counters.forEach(Worker::start);
         await().until(() -> counters.getFirst().successCount.get() > 1);
         watchers.forEach(Worker::start);
-        // Put the watchers first, so that they are closed while the counters are still running.
-        // Otherwise, closing a watcher would block until its query times out.
+        // Workers are closed in list order, so put the watchers first. A watcher can stop only
+        // when its blocking query returns. If the counters had already stopped writing, that query
+        // would block until its timeout.
         var workers = new ArrayList<Worker>(watchers);
         workers.addAll(counters);
         for (Scenario scenario : SCENARIOS) {
@@ -252,8 +253,9 @@ final class FailoverIT {
     }
 
     /**
-     * Verifies that the health history records the election. Also verifies that the killed leader
-     * is the only server whose last contact Autopilot reports as unknown.
+     * Verifies that the health history records the election of the new leader. Also verifies that
+     * Autopilot reports an unknown {@code LastContact} for the killed leader, and for no other
+     * server.
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
         await().atMost(REQUEST_TIMEOUT)

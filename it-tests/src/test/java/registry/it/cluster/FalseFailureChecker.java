@@ -31,7 +31,10 @@ final class FalseFailureChecker extends Workload {
     private final Set<String> names = new TreeSet<>();
     private final AtomicLong pollCount = new AtomicLong();
 
-    /** The time at which each violation was first seen, for finding it in the agents' logs. */
+    /**
+     * The description of each violation, mapped to the time at which it was first seen. The time
+     * helps to find the cause in the agents' logs.
+     */
     private final Map<String, LocalTime> violations = new ConcurrentSkipListMap<>();
 
     private volatile Set<String> failedNodes = Set.of();

@@ -28,7 +28,9 @@ enum Fault {
     HUNG_CLIENT_DISK(Effect.CONNECTED),
     HUNG_FOLLOWER_DISK(Effect.CONNECTED),
     HUNG_LEADER_DISK(Effect.CONNECTED),
-    /** One agent fails during every startup and is restarted by its supervisor. */
+    /**
+     * One agent is in a crash loop: it exits during startup, and a supervisor keeps restarting it.
+     */
     CRASH_LOOP(Effect.DISCONNECTED),
     /** All hosts lose power, and one stays off. */
     POWER_CUT_ONE_STAYS_OFF(Effect.DISCONNECTED),
@@ -37,12 +39,13 @@ enum Fault {
     /** A node dies, and an agent of a second cluster starts at its address. */
     REUSED_ADDRESS(Effect.DISCONNECTED),
     /**
-     * A server joins with data from a different cluster. Then two of the original servers are
-     * killed.
+     * A server that has the data of another cluster joins the cluster under test. Two of the three
+     * original servers are then killed.
      */
     STRAY_SERVER(Effect.NO_QUORUM),
     /**
-     * One server is recovered with {@code peers.json}. Then the other two return with their data.
+     * All servers are killed, and one of them is recovered with {@code peers.json}. The other two
+     * then start again with their old data.
      */
     OLD_SERVERS_RETURN(Effect.DISCONNECTED);
 
@@ -74,8 +77,8 @@ enum Fault {
     }
 
     /**
-     * Returns whether the fault tests service discovery. If the cluster keeps its quorum, such a
-     * fault lasts until discovery has converged.
+     * Returns whether the fault is designed to test service discovery. Unless such a fault causes a
+     * loss of quorum, it stays active until all connected agents list the correct instances.
      */
     boolean targetsDiscovery() {
         return switch (this) {

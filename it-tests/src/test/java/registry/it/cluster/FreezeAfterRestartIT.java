@@ -34,8 +34,8 @@ final class FreezeAfterRestartIT {
     private static final Duration FREEZE_DURATION = Duration.ofSeconds(8);
 
     /**
-     * The wait after each round. An agent whose name is persistently rejected exits within this
-     * time.
+     * How long the test waits after each round before it checks that no agent has exited. This is
+     * long enough for an agent to exit because of an unresolved name conflict.
      */
     private static final Duration NAME_CONFLICT_TIMEOUT = Duration.ofSeconds(12);
 
@@ -80,8 +80,8 @@ final class FreezeAfterRestartIT {
     }
 
     /**
-     * Runs one round and returns the time until all members see each other. The measurement starts
-     * when the freeze has ended and the restarted agents are ready.
+     * Runs one round and returns how long membership took to converge. The time is measured from
+     * the moment when the frozen members have resumed and the restarted agents are ready.
      */
     private static Duration runRound(List<Node> killed, List<Node> frozen, RestartTime restart) {
         if (restart == RestartTime.BEFORE_FREEZE) {
@@ -102,8 +102,9 @@ final class FreezeAfterRestartIT {
         long resumed = System.nanoTime();
         for (Node node : killed) {
             node.agent()
-                    .awaitReady(); // On an overloaded host, startup alone may take longer than the
-            // freeze.
+                    .awaitReady(); // Startup time is excluded from the result, because on an
+                                   // overloaded host an agent may still be
+            // starting when the freeze ends.
         }
         long ready = System.nanoTime();
         cluster.awaitMembers(7);

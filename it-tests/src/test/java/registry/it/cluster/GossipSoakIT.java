@@ -52,7 +52,8 @@ final class GossipSoakIT {
     @Test
     void packetLossCausesNoFalseFailures() {
         try (Cluster cluster = start()) {
-            // Block UDP first, because TCP connections stall for a while after heavy packet loss.
+            // Test blocked UDP before packet loss. Without UDP, gossip depends on TCP, and TCP
+            // connections stall for a while after heavy packet loss.
             cluster.blockUdp();
             assertNoFalseFailures(cluster, "UDP blocked");
             cluster.heal();

@@ -69,7 +69,9 @@ final class HungDiskChecksIT {
             }
             awaitStatusOfAllChecks(observer, hung, "critical");
 
-            // The hung server now blocks in JRaft, which must sync the new term.
+            // A leadership transfer starts a new Raft term. JRaft must fsync that term, so it
+            // blocks on the server with the hung disk. Check results from that server must still
+            // reach the catalog.
             transferLeadership(leader, observer);
             for (Node node : hung) {
                 put(node, "/v1/agent/check/pass/service:reported", "");
@@ -103,7 +105,10 @@ final class HungDiskChecksIT {
         register(node, "alias", "\"AliasService\": \"tcp\"");
     }
 
-    /** Starts requests that cannot be acknowledged before the disk recovers. */
+    /**
+     * Starts background requests that need to write to the node's disk. They cannot complete until
+     * the disk recovers.
+     */
     private static List<Future<?>> startDurableWrites(Node node) {
         return List.of(
                 inBackground(() -> register(node, "redefined", tcpCheck(node, CLOSED_PORT))),

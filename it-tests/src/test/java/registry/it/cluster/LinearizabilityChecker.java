@@ -31,21 +31,21 @@ final class LinearizabilityChecker {
     private final List<Operation> operations;
 
     /**
-     * For each value, the completed operations that must be linearized while the register has that
-     * value.
+     * The indexes of the operations that observed each value. A read observes the value that it
+     * returned, and a successful swap observes the value that it expected.
      */
     private final Map<String, BitSet> observers = new HashMap<>();
 
     /**
-     * For each value, the rejected swaps that must be linearized while the register does not have
-     * that value.
+     * The indexes of the rejected swaps, grouped by the value that they expected. Such a swap can
+     * be linearized only while the register has a different value.
      */
     private final Map<String, BitSet> rejectedSwaps = new HashMap<>();
 
     /**
-     * The values from which a chain of indeterminate swaps leads to an observed value. For example,
-     * suppose that a read returned C, and that indeterminate swaps change A to B and B to C. This
-     * set then contains A and B.
+     * The values that the register may have needed so that indeterminate swaps could produce an
+     * observed value. For example, suppose that a read returned C, one indeterminate swap changes A
+     * to B, and another changes B to C. This set then contains A and B.
      */
     private final Set<String> prerequisiteValues = new HashSet<>();
 
@@ -163,8 +163,9 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Returns the next operation, starting at index {@code from}, that can be linearized now and
-     * leads to an unvisited configuration.
+     * Chooses the next operation to linearize, given the register's current {@code value}.
+     * Considers only operations at index {@code from} or later, and skips those that lead to a
+     * configuration that was already visited. Returns empty if the search must backtrack.
      */
     private Optional<Choice> nextChoice(int from, String value) {
         int end = eligibleEnd();
@@ -178,9 +179,9 @@ final class LinearizabilityChecker {
         }
         Optional<Integer> observer = firstRemaining(observers, value);
         if (observer.isPresent()) {
-            // An operation that observed the current value must be linearized before the value
-            // changes, so it is the only candidate. The loop above has already handled eligible
-            // reads. This operation is therefore a swap, or it is not eligible yet.
+            // A remaining operation observed the current value. No other operation may change the
+            // value first, so this operation is the only candidate. It is either a swap or not yet
+            // eligible, because the loop above handles eligible reads.
             return observer.get() >= from
                             && observer.get() < end
                             && apply(operations.get(observer.get()), value).isPresent()
@@ -219,15 +220,15 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Returns whether an indeterminate operation could explain the result of a remaining operation.
-     * The search skips all other indeterminate operations, because each would double the search
-     * space. An operation is relevant in three cases:
+     * Returns whether the search needs to try an indeterminate operation. Each indeterminate
+     * operation can double the search space, so the search tries only those that could explain
+     * another operation's result. This is the case if any of these conditions holds:
      *
      * <ul>
-     *   <li>A remaining operation observed the value that it writes.
-     *   <li>The value that it writes is in {@code prerequisiteValues}.
-     *   <li>A remaining rejected swap expects the current value. That value must be overwritten
-     *       before the swap can be rejected.
+     *   <li>The indeterminate operation writes a value that a remaining operation observed.
+     *   <li>The indeterminate operation writes one of the {@code prerequisiteValues}.
+     *   <li>A remaining swap was rejected although it expected the current value. Another operation
+     *       must therefore have overwritten that value first.
      * </ul>
      */
     private boolean isRelevant(Operation indeterminate, String value) {
@@ -243,9 +244,9 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Returns the exclusive end index of the operations that can be linearized next. An operation
-     * is eligible if it was invoked no later than the earliest response among the remaining
-     * operations.
+     * Returns the index at which the eligible operations end (exclusive). An operation is eligible
+     * to be linearized next if no remaining operation returned before it was invoked. Operations
+     * are sorted by invocation time, so all remaining operations below this index are eligible.
      */
     private int eligibleEnd() {
         long earliestReturn = Long.MAX_VALUE;

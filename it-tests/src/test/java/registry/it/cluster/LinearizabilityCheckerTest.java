@@ -120,8 +120,9 @@ final class LinearizabilityCheckerTest {
     }
 
     /**
-     * Verifies that a long concurrent history of a correct register is accepted, and is rejected
-     * after a stale read is added.
+     * Verifies that the checker handles a long history of concurrent operations within its step
+     * limit. The checker must accept the linearizable history, and must reject it once a stale read
+     * is appended.
      */
     @Test
     void decidesLongHistoriesWithinStepLimit() {

@@ -206,7 +206,10 @@ final class LongRunIT {
         scheduleEvery(100, "request through HAProxy", n -> web.get("/", REQUEST_TIMEOUT));
     }
 
-    /** A periodic request that is parameterized by its sequence number. */
+    /**
+     * A request that is sent periodically. The argument of {@code send} starts at 0 and increases
+     * with each call.
+     */
     private interface Request {
         RegistryClient.Response send(int number) throws IOException, InterruptedException;
     }

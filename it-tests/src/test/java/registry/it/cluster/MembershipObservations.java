@@ -27,8 +27,9 @@ final class MembershipObservations {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The polling interval per observer. The interval grows with the number of observers so that
-     * polling does not starve gossip of CPU in a large cluster.
+     * The amount that each observer adds to the polling interval. With ten observers, for example,
+     * each is polled every 50 ms. This keeps the total request rate constant, so that polling does
+     * not take CPU time from gossip in a large cluster.
      */
     private static final Duration POLL_INTERVAL_PER_OBSERVER = Duration.ofMillis(5);
 

@@ -34,8 +34,9 @@ import registry.it.cluster.Nemesis.Durations;
 @ExtendWith(NodeLogs.class)
 final class MixedFaultsIT {
     /**
-     * The time within which a blocking query must wake up. It is shorter than the queries' wait
-     * time of 40 s, so a lost wakeup is detected.
+     * The time within which a blocking query must return after a write. It must be shorter than the
+     * queries' wait time of 40 s. Otherwise, a query that missed its wakeup would pass the test by
+     * returning the new value when its wait time expires.
      */
     private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(30);
 
@@ -44,9 +45,9 @@ final class MixedFaultsIT {
      *
      * @param requestInterval the pause between two requests of a workload
      * @param faults how long faults stay active
-     * @param deadline how long discovery may take to converge
-     * @param ageTolerance the maximum amount by which a stale response may report a lower age than
-     *     its real age
+     * @param deadline how long service discovery may take to converge
+     * @param ageTolerance how much older a stale response may be than its {@code
+     *     X-Consul-LastContact} header reports
      */
     private record Timing(
             Duration requestInterval, Durations faults, Duration deadline, Duration ageTolerance) {}
@@ -142,7 +143,8 @@ final class MixedFaultsIT {
                                 discovery);
                 discovery.startInstances();
                 discovery.addMarker(cluster.awaitLeader());
-                // The first requests to a new agent are slow, so no deadline applies yet.
+                // Let the workloads warm up the agents before the discovery deadline starts,
+                // because the first requests to a new agent are slow.
                 workloads.forEach(Workload::start);
                 awaitRounds(watchers);
                 discovery.expect("the start", List.of(), List.of());
@@ -212,8 +214,8 @@ final class MixedFaultsIT {
     }
 
     /**
-     * Waits for three more watch rounds without faults, because a lost wakeup is only detected
-     * while no fault is active.
+     * Waits until the watch workload has written its key three more times. Call this between
+     * faults, because that workload reports lost wakeups only while no fault is active.
      */
     private static void awaitRounds(WatchWorkload watchers) {
         long rounds = watchers.rounds();

@@ -22,17 +22,20 @@ import registry.it.Node;
 import registry.it.cluster.Fault.Effect;
 
 /**
- * Injects faults into a cluster of three servers and some clients, one at a time. For each fault
- * it:
+ * Injects faults, one at a time, into a cluster of three servers and some client agents. For each
+ * fault, this class:
  *
  * <ol>
- *   <li>injects the fault and stops some service instances;
- *   <li>sets the expectation of {@link DiscoveryWorkload}, and holds the fault;
+ *   <li>injects the fault and stops one or two service instances;
+ *   <li>tells {@link DiscoveryWorkload} which agents are disconnected, unless the cluster has lost
+ *       its quorum;
+ *   <li>keeps the fault active for a while;
  *   <li>removes the fault and restarts the instances;
- *   <li>waits until the cluster has recovered and discovery has converged.
+ *   <li>waits until the cluster has recovered and all agents list the correct instances.
  * </ol>
  *
- * <p>It also measures how long writes, discovery and the recovery were delayed.
+ * <p>It also measures how long it takes until a write succeeds, until service discovery converges,
+ * and until the cluster has recovered.
  */
 final class Nemesis {
     private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(180);
@@ -53,8 +56,9 @@ final class Nemesis {
     private static final int LARGE_VALUE_BYTES = 400_000;
 
     /**
-     * The duration of an outage. It is long enough for gossip to mark a member as failed, and for
-     * data to become clearly stale.
+     * How long killed nodes stay down before a multi-step fault continues with its next step. In
+     * this time, gossip marks them as failed, and data on servers without a quorum becomes
+     * measurably stale.
      */
     private static final Duration OUTAGE_DURATION = Duration.ofSeconds(11);
 
@@ -76,12 +80,11 @@ final class Nemesis {
     private volatile String lastProbeKey = "";
 
     /**
-     * The durations for which faults stay active.
+     * The settings that determine how long faults stay active.
      *
-     * @param maxRandom the upper bound of the random part of a fault's duration
-     * @param discoveryFault the minimum duration of a fault that {@linkplain Fault#targetsDiscovery
-     *     targets discovery}. If the cluster keeps its quorum, such a fault also stays active until
-     *     discovery has converged.
+     * @param maxRandom the upper bound of the random time that is added to a fault's duration
+     * @param discoveryFault the minimum duration of a fault that is {@linkplain
+     *     Fault#targetsDiscovery designed to test service discovery}
      */
     record Durations(Duration maxRandom, Duration discoveryFault) {}
 
@@ -141,12 +144,14 @@ final class Nemesis {
     }
 
     /**
-     * Keeps the fault active and measures its effects. The minimum duration is fixed for a fault
-     * that targets discovery, and random for any other fault.
+     * Stops a random service instance, and keeps the fault active for at least a minimum duration.
+     * That duration is fixed for faults that are designed to test service discovery, and random for
+     * all others.
      *
-     * <p>If the cluster keeps its quorum, this method also waits for a successful write. It then
-     * waits for discovery to converge if the fault targets discovery, and otherwise with a
-     * probability of 50%. A fault can therefore end before it has been detected.
+     * <p>If the cluster keeps its quorum, this method also measures the time until a write
+     * succeeds. It may then wait for service discovery to converge. It always does so for faults
+     * that are designed to test service discovery, and in half of the cases for other faults. Some
+     * faults therefore end before the cluster has detected them.
      */
     private void holdFault(Fault faultType, List<Node> victims) {
         long startNanos = System.nanoTime();
@@ -329,7 +334,10 @@ final class Nemesis {
         return () -> lost.forEach(Node::spawn);
     }
 
-    /** Kills the victim and starts the server or a client of a second cluster at its address. */
+    /**
+     * Kills the victim and starts an agent of a second cluster at the victim's address. The new
+     * agent is randomly either a server or a client agent.
+     */
     private void reuseAddress(Node victim) {
         victim.kill();
         if (random.nextBoolean()) {
@@ -344,14 +352,16 @@ final class Nemesis {
     }
 
     /**
-     * Follows the procedure in {@code docs/guides/outage-recovery.md}, except that the lost servers
-     * come back.
+     * Recovers the cluster from one surviving server, as described in {@code
+     * docs/guides/outage-recovery.md}. Then, contrary to that guide, starts the {@code lost}
+     * servers again with their old data.
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();
-        // A recovery would lose any write that the survivor has not replicated. To prevent this,
-        // kill one of the other two servers and commit a write. The quorum for that write must
-        // include the survivor, so the survivor then has all acknowledged writes.
+        // The recovery keeps only the writes that have reached the survivor. To ensure that these
+        // include all acknowledged writes, kill one of the other two servers and commit one more
+        // write. That write needs the survivor for its quorum, so it commits only after the
+        // survivor has caught up.
         lost.getFirst().kill();
         timeToWrite(Fault.OLD_SERVERS_RETURN, List.of(survivor));
         cluster.kill(List.of(lost.getLast(), survivor));
@@ -400,7 +410,8 @@ final class Nemesis {
                         .client()
                         .put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], REQUEST_TIMEOUT);
             } catch (IOException e) {
-                // The victim may have been the leader.
+                // Ignore the failure. Writes can fail if the server with the full disk is the
+                // leader.
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IllegalStateException("interrupted", e);
@@ -504,8 +515,9 @@ final class Nemesis {
     }
 
     /**
-     * Returns whether a stale read on the node finds the last acknowledged probe write. On an
-     * overloaded host, a restarted server can take a minute to replay its log.
+     * Returns whether a stale read on the node finds the key that {@code timeToWrite} wrote last.
+     * This can take a minute on an overloaded host, because a restarted server must first replay
+     * its Raft log.
      */
     private boolean hasCaughtUp(Node node) {
         try {
@@ -519,9 +531,9 @@ final class Nemesis {
     }
 
     /**
-     * Restarts agents that have exited, as a supervisor would. An agent exits after a failed disk
-     * write. This can happen after space has been freed, because RocksDB reports the failure to the
-     * next writer.
+     * Restarts agents that have exited, as a supervisor would. An agent exits when a disk write
+     * fails. It may do so even after disk space has been freed, because RocksDB reports an earlier
+     * failure only on the next write.
      */
     private void restartExitedAgents() {
         for (Node node : cluster.unexpectedlyExitedNodes()) {

@@ -11,8 +11,8 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Starts agents of other clusters as guests on the network of the cluster under test. Each of these
- * agents registers {@link DiscoveryWorkload#FOREIGN_SERVICE}.
+ * Starts agents of other clusters on the network of the cluster under test. These agents are called
+ * guests. Each of them registers {@link DiscoveryWorkload#FOREIGN_SERVICE}.
  *
  * <p>This class can also start former servers of the cluster under test as guests. Those servers do
  * not register the foreign service.
@@ -60,9 +60,9 @@ final class OtherClusters {
     }
 
     /**
-     * Starts stopped servers again with their names, addresses and data, and waits until each
-     * responds or exits. They run as guests, so that the workloads do not send requests to them
-     * directly.
+     * Starts a copy of each stopped server with the same name, address and data. Waits until each
+     * copy responds or exits. The copies use different HTTP and DNS ports than the originals, so
+     * the workloads cannot send requests to them directly.
      */
     void startOldServers(List<Node> servers) {
         var config =
@@ -84,7 +84,7 @@ final class OtherClusters {
         started.forEach(OtherClusters::awaitRunning);
     }
 
-    /** Kills all guests. */
+    /** Kills all agents that this object has started. */
     void stop() {
         guests.forEach(cluster::removeGuest);
         guests.clear();

@@ -71,7 +71,10 @@ final class SnapshotInstallIT {
         }
     }
 
-    /** Writes 8 MB to the Raft log, which results in 1 MB of state. */
+    /**
+     * Writes 8 MB to the Raft log, so that the leader compacts it. The writes overwrite the same
+     * ten keys, which keeps the stored data at 1 MB.
+     */
     private static void fillLog(Node leader) throws Exception {
         var random = new Random(1);
         for (int i = 0; i < 80; i++) {

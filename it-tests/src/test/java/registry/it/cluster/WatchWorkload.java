@@ -85,7 +85,8 @@ final class WatchWorkload extends Workload {
                 return;
             }
         } catch (IOException e) {
-            // Retry with the same number. Writing the same value twice does not change the key.
+            // The next iteration writes the same number again. This is safe even if the write was
+            // applied, because writing an unchanged value does not modify the key.
         }
         LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }

@@ -26,7 +26,10 @@ import registry.common.client.RegistryClient;
  * later, and the workload would detect it.
  */
 final class WriteOutcomes extends Workload {
-    /** A request timeout that is long enough to receive the outcome of the agent's own retries. */
+    /**
+     * The request timeout. It is long enough for the agent to finish its internal retries and
+     * report the outcome.
+     */
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private static final Duration WRITE_INTERVAL = Duration.ofMillis(400);
@@ -52,7 +55,10 @@ final class WriteOutcomes extends Workload {
         REJECTED,
         UNKNOWN;
 
-        /** Returns the outcome that an HTTP response reports. */
+        /**
+         * Classifies a write as applied, rejected or unknown, based on the status and body of its
+         * HTTP response.
+         */
         static Outcome of(int status, String body) {
             if (status == 200 || body.contains("the write was applied, but")) {
                 return APPLIED;
@@ -116,9 +122,9 @@ final class WriteOutcomes extends Workload {
     }
 
     /**
-     * Opens the gate and then closes it. Closing the gate invalidates all sessions that were
-     * created while it was open. This method therefore records the existing sessions before it
-     * closes the gate.
+     * Opens the gate so that writes succeed, and then closes it so that they are rejected. Closing
+     * the gate fails the health check of the created sessions, which invalidates them. This method
+     * therefore records which sessions exist before it closes the gate.
      */
     private void cycleGate(RegistryClient client) throws InterruptedException {
         try {

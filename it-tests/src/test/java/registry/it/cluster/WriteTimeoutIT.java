@@ -29,7 +29,9 @@ final class WriteTimeoutIT {
             RegistryClient client = leader.client();
             assertThat(client.put("/v1/kv/before", VALUE, TIMEOUT).text()).isEqualTo("true");
 
-            // The only voter cannot transfer leadership, so it tries to add the new servers.
+            // The leader is the only voter, so it cannot transfer leadership when its disk hangs.
+            // It remains the leader and starts a membership change to add the new servers. That
+            // change blocks on the disk.
             leader.hangDisk();
             cluster.node("s2").agent().spawn();
             cluster.node("s3").agent().spawn();

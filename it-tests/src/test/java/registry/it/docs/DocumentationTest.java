@@ -18,7 +18,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Checks the links, examples and type names in the Markdown files. */
 final class DocumentationTest {
-    /** A capitalized name in backticks, optionally followed by a member. */
+    /**
+     * A pattern for a type name at the start of inline code, such as {@code `State`} or {@code
+     * `State.table`}.
+     */
     private static final Pattern TYPE_NAMED = Pattern.compile("`([A-Z][a-z]+[A-Za-z0-9]*)[`.]");
 
     /** Names that match {@link #TYPE_NAMED} but are not Java types of this project. */
@@ -159,7 +162,8 @@ final class DocumentationTest {
         }
         List<String> unknown = new ArrayList<>();
         for (Path page : pages()) {
-            // The worked example and the ADRs also name hypothetical and third-party types.
+            // Skip adding-a-feature.md and the adr subdirectory, because those pages also name
+            // hypothetical and third-party types.
             if (page.getParent().endsWith("internals") && !page.endsWith("adding-a-feature.md")) {
                 TYPE_NAMED
                         .matcher(Files.readString(page))

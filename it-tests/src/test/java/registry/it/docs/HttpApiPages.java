@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import registry.it.docs.OpenApi.Operation;
 
-/** Renders the OpenAPI document as an index, one page per tag and a page of schemas. */
+/**
+ * Generates the HTTP API reference from the OpenAPI document. The reference consists of an index
+ * page, one page for each OpenAPI tag, and a page that lists the schemas.
+ */
 record HttpApiPages(OpenApi api) {
     /** Parameters that most endpoints accept. They are described once, on the index page. */
     private static final List<String> COMMON_PARAMETERS =
@@ -187,7 +190,11 @@ record HttpApiPages(OpenApi api) {
         page.table(rows, "Field", "Type", "Description");
     }
 
-    /** Adds the fields of a schema and of its inline children. Named schemas are only linked. */
+    /**
+     * Adds a table row for each field of a schema, including the fields of nested objects. If a
+     * field refers to a named schema through {@code $ref}, its row links to that schema instead of
+     * listing the nested fields.
+     */
     private static void addFields(List<List<String>> rows, String path, JsonNode schema) {
         for (Map.Entry<String, JsonNode> field : schema.path("properties").properties()) {
             String name = (path.isEmpty() ? "" : path + ".") + field.getKey();

@@ -39,10 +39,10 @@ final class OpenApiIT {
     private static final String JSON_SCHEMA = "/content/application~1json/schema";
 
     /**
-     * The write requests that create the data for the read requests. Each line has five columns:
-     * the operation ID, the expected status, the query string, the request body, and an optional
-     * {@code variable=field}. The last column saves a field of the response in a variable that
-     * later requests can use.
+     * The write requests that the test sends first, so that the read requests have data to return.
+     * Each line has five columns: the operation ID, the expected status, the query string, the
+     * request body, and an optional assignment. An assignment such as {@code session=ID} stores the
+     * response field {@code ID} in the variable {@code session} for later requests.
      */
     private static final String WRITES =
             """
@@ -129,7 +129,8 @@ final class OpenApiIT {
             readEverything(client);
             send(client, DELETES);
 
-            // Responses about missing objects contain nulls and empty lists.
+            // Repeat the reads with names that do not exist, to validate responses that contain
+            // nulls and empty lists.
             variables.putAll(Map.of("service", "absent", "node", "absent", "name", "absent"));
             readEverything(client);
         }

@@ -3,8 +3,8 @@ package registry.it.haproxy;
 import java.util.Locale;
 
 /**
- * The rows of the benchmark table. Each has a label, a unit, the best result that was measured with
- * other tools, and a target.
+ * The rows of the benchmark table. Each row has a label, a unit and a target value. For comparison,
+ * some rows also show the best result that other tools achieved.
  */
 enum BenchmarkRow {
     CHECK_OUT("check fails → removed from HAProxy, p99", "ms", "7–29", 100),
@@ -82,7 +82,10 @@ enum BenchmarkRow {
     private final String bestKnown;
     private final double target;
 
-    /** Creates a row for a count that has no target. */
+    /**
+     * Creates a row that reports a count, such as a number of failed requests, and has no target
+     * value.
+     */
     BenchmarkRow(String label) {
         this(label, "", "", Double.POSITIVE_INFINITY);
     }

@@ -15,7 +15,13 @@ import registry.it.haproxy.HaproxyEnvironment.Instance;
  * traffic.
  */
 record ChangeScenarios(HaproxyEnvironment site) {
-    /** The failed requests and the HAProxy reloads that a scenario caused. */
+    /**
+     * The result of a scenario.
+     *
+     * @param failed the number of failed requests
+     * @param failures the number of failed requests of each kind, formatted as text
+     * @param reloads how many times {@code registry-haproxy} reloaded HAProxy
+     */
     record Outcome(int failed, String failures, int reloads) {
         static Outcome of(LoadGenerator load, int reloads) {
             return new Outcome(load.failed(), load.failures().toString(), reloads);
@@ -189,14 +195,14 @@ record ChangeScenarios(HaproxyEnvironment site) {
     }
 
     /**
-     * The result of all instances becoming critical and then passing again, for each {@code
-     * on_empty} policy.
+     * The result of {@code failAllInstances}, which compares the {@code on_empty} policies while
+     * all instances are critical.
      *
-     * @param keepFailed the number of failed requests with the {@code keep} policy
-     * @param dropMillis the time until the first failed request with the {@code drop} policy
-     * @param afterMillis the time until the first failed request with the {@code after} policy
-     * @param recoveredMillis the time from the instances passing again until requests succeed with
-     *     both {@code drop} and {@code after}
+     * @param keepFailed the number of requests that failed with the {@code keep} policy
+     * @param dropMillis the time until requests started to fail with the {@code drop} policy
+     * @param afterMillis the time until requests started to fail with the {@code after} policy
+     * @param recoveredMillis the time until requests succeeded again with both {@code drop} and
+     *     {@code after}, measured from when the checks were set back to passing
      */
     record EmptyServiceResult(
             int keepFailed,

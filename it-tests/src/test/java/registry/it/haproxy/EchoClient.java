@@ -192,8 +192,9 @@ final class EchoClient implements AutoCloseable {
         try {
             socket.getOutputStream().write(frame.array());
         } catch (IOException e) {
-            // Ignore the error. The next read either reports the GOAWAY that preceded the close or
-            // fails.
+            // The server may have sent GOAWAY and then closed the connection. Ignore the write
+            // error, so that the caller can still read that frame. If there is no such frame, the
+            // read fails.
         }
     }
 

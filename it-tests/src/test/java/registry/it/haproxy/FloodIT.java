@@ -31,10 +31,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
- * Verifies that one client cannot starve the others by overloading an agent. The flooding client
- * concurrently repeats 30 reads of 10 MB each, 700 reads of large keys, and 400 uploads whose
- * bodies never complete. Every request from another IP address must succeed. {@code
- * registry-haproxy} must keep receiving updates, although it shares the flooding client's address.
+ * Verifies that one client cannot starve other clients by overloading an agent. The flooding client
+ * repeats these requests concurrently:
+ *
+ * <ul>
+ *   <li>30 recursive KV reads that return 10 MB each;
+ *   <li>700 reads of a single large value;
+ *   <li>400 uploads that never send the last byte of their body.
+ * </ul>
+ *
+ * <p>Every request from another IP address must succeed. {@code registry-haproxy} must keep
+ * receiving updates, although it has the same IP address as the flooding client.
  */
 @ResourceLock("load")
 final class FloodIT {
@@ -42,7 +49,10 @@ final class FloodIT {
 
     private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The number of large keys. Each is about 530 KB as JSON. */
+    /**
+     * The number of KV entries that the flooding client reads. Each entry has a 400 KB value, which
+     * takes about 530 KB in a JSON response.
+     */
     private static final int KEY_COUNT = 20;
 
     private static final int BODY_BYTES = 2 << 20;

@@ -49,8 +49,9 @@ final class HaproxyAccessIT {
                 setPolicyRules(agent, remainingRules);
                 HaproxyEnvironment.await(
                         () -> site.report().contains("token lacks read permission"));
-                // A deregistered instance keeps receiving traffic for two seconds, so run the load
-                // for longer than that.
+                // When all instances disappear, registry-haproxy keeps serving them for a grace
+                // period of two seconds. Run the load for longer than that, so that the grace
+                // period cannot hide a failure.
                 load.runFor(Duration.ofMillis(2500));
                 setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
                 HaproxyEnvironment.await(

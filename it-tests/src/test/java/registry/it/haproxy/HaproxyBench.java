@@ -171,8 +171,9 @@ final class HaproxyBench {
     }
 
     /**
-     * Measures how quickly a frozen backend is removed with HAProxy's HTTP check and with its TCP
-     * check. The registry's check runs at a typical interval of 10 seconds.
+     * Measures how quickly HAProxy stops using a frozen backend. The measurement runs twice, first
+     * with an HTTP check in HAProxy and then with a TCP check. In both cases, the agent checks the
+     * backend every 10 seconds, which is a typical interval.
      */
     private void frozen(HaproxyEnvironment site) {
         var faults = new FaultScenarios(site);
@@ -257,7 +258,7 @@ final class HaproxyBench {
         table.add(
                 BenchmarkRow.RESTART_FILE_ONLY_ERRORS,
                 countRestartErrors(reloads, ReloadScenarios.RunningProcesses.NONE));
-        // With the default of five runs, this makes 100 bursts in total.
+        // The section runs five times by default, so 20 bursts per run add up to 100 bursts.
         ReloadScenarios.BurstResult bursts = reloads.runBursts(20, 200);
         System.err.println(bursts);
         table.add(BenchmarkRow.BURSTS_NOT_CONVERGED, bursts.errors().size());

@@ -108,9 +108,10 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that {@code registry-haproxy} replaces an outdated report after its agent restarts,
-     * because the cluster's health summary relies on that report. The controller must also keep its
-     * session. With a new session, the report would briefly be missing.
+     * Verifies that {@code registry-haproxy} rewrites its status report in the KV store if the
+     * stored report is outdated after an agent restart. The cluster's health summary depends on
+     * this report. {@code registry-haproxy} must keep using the same session, because the report
+     * would briefly disappear if the session were replaced.
      */
     @Test
     void replacesOutdatedReportAfterAgentRestart() throws Exception {
@@ -132,8 +133,8 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Waits until the KV entry with the report of {@code registry-haproxy} is locked by a session
-     * whose ID matches the predicate. Returns that entry.
+     * Returns the KV entry that contains the status report of {@code registry-haproxy}. Waits until
+     * the entry is locked by a session whose ID matches the predicate.
      */
     private static JsonNode awaitReport(Predicate<String> session) {
         String reports = "/v1/kv/registry-haproxy/?recurse";

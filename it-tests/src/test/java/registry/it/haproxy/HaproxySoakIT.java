@@ -57,8 +57,9 @@ final class HaproxySoakIT {
     private final Map<String, List<EchoBackend>> instances = new HashMap<>();
 
     /**
-     * The deregistered instances. Those that were not killed keep running, so that late traffic to
-     * them is detected.
+     * The instances that have been removed from their service. Unless the test killed them, they
+     * keep running for a while, so that the test can detect requests that HAProxy still sends to
+     * them.
      */
     private final Deque<EchoBackend> departed = new ArrayDeque<>();
 

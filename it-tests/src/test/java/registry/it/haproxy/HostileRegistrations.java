@@ -77,7 +77,13 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
             double firstRequestMillis,
             int failed) {}
 
-    /** Registers a fixed set of hostile instances and {@code generated} random ones under load. */
+    /**
+     * Registers malicious instances while HAProxy is under load, and reports their effects.
+     *
+     * @param rate the load in requests per second
+     * @param generated the number of randomly generated instances to register in addition to a
+     *     fixed set
+     */
     Outcome attack(int rate, int generated) {
         int injectedPort = registry.it.Ports.free(1)[0];
         Set<Integer> listening = ProcessStats.listeningPorts(site.haproxy().workerPid());

@@ -170,8 +170,9 @@ final class LoadGenerator implements AutoCloseable {
     }
 
     /**
-     * Lets the load run for about {@code time}. This method counts requests instead of measuring
-     * time: it blocks until the generator has sent {@code time} multiplied by the request rate.
+     * Lets the load run for about {@code time}. This method waits for a number of requests instead
+     * of sleeping. For example, at 200 requests per second, a time of two seconds means 400 more
+     * requests.
      */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);

@@ -53,8 +53,9 @@ final class PatroniIT {
     private static final long CLOSE_DEADLINE_MILLIS = 1_000;
 
     /**
-     * The tolerance for comparing timestamps. HAProxy takes the times of log lines and of
-     * connections from the clocks of different threads.
+     * The tolerance for comparing the start time of a connection with the time of a server state
+     * change. HAProxy may take the two timestamps in different threads, and each thread has its own
+     * clock.
      */
     private static final long CLOCK_MARGIN_MILLIS = 50;
 
@@ -127,8 +128,9 @@ final class PatroniIT {
         awaitWritesOn(first);
         startAsReplica(site, second);
 
-        // Kill only Patroni, so that the former primary keeps running and accepts writes. Reload
-        // first, so that the pooled connections to it belong to an old HAProxy worker.
+        // Trigger a failover by killing only Patroni, so that the former primary keeps running and
+        // accepts writes. Reload HAProxy beforehand, so that an old HAProxy worker holds the
+        // pooled connections to that primary.
         site.reloadHaproxy();
         awaitWritesOn(first);
         first.killPatroni();

@@ -40,7 +40,10 @@ final class PostgresConnection implements AutoCloseable {
         }
     }
 
-    /** Runs a statement that returns at most one column, and returns its last value. */
+    /**
+     * Runs a statement and returns the value in the last row of the result, or an empty string if
+     * there are no rows. The result must have at most one column.
+     */
     String query(String sql) throws IOException {
         byte[] text = (sql + "\0").getBytes(UTF_8);
         return exchange(

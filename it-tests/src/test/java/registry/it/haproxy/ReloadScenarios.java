@@ -22,9 +22,10 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     private static final int REQUEST_COUNT = 60;
 
     /**
-     * The result of a series of bursts.
+     * The result of {@code runBursts}. A burst is a series of configuration changes in quick
+     * succession.
      *
-     * @param errors a description of each burst after which HAProxy did not converge to the last
+     * @param errors a description of each burst after which HAProxy did not end up with the final
      *     configuration
      * @param reloads the total number of HAProxy reloads
      */
@@ -79,8 +80,8 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     }
 
     /**
-     * Returns whether HAProxy converges to a configuration with these extra services and all of
-     * them respond.
+     * Waits for HAProxy to load a configuration that contains exactly {@code web} and the given
+     * extra services. Returns false if the wait times out or if an extra service does not respond.
      */
     private boolean converges(Map<String, Integer> extras) {
         var expected = new TreeSet<>(extras.keySet());
@@ -108,9 +109,13 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     }
 
     /**
-     * The processes that keep running while HAProxy is killed and restarted. With {@code ALL}, both
-     * the agent and {@code registry-haproxy} keep running. With {@code NO_REGISTRY}, only {@code
-     * registry-haproxy} does, and with {@code NONE}, neither does.
+     * The processes that keep running while HAProxy is killed and restarted:
+     *
+     * <ul>
+     *   <li>{@code ALL}: the agent and {@code registry-haproxy};
+     *   <li>{@code NO_REGISTRY}: only {@code registry-haproxy};
+     *   <li>{@code NONE}: neither process.
+     * </ul>
      */
     enum RunningProcesses {
         ALL,

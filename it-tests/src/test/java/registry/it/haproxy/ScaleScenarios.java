@@ -23,8 +23,8 @@ import registry.it.Ports;
  */
 record ScaleScenarios(
         HaproxyEnvironment site, int services, int instancesPerService, List<Integer> ports) {
-    // This is the number of deregistrations at the start of a run. Later changes alternate between
-    // deregistration and registration, so about this many instances stay absent.
+    // A run starts by deregistering this many instances. It then alternates between deregistering
+    // and registering, so the number of deregistered instances stays about the same.
     private static final int ABSENT_INSTANCES = 60;
     private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(30);
 

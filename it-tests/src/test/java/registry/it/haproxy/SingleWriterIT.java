@@ -41,15 +41,16 @@ final class SingleWriterIT {
             first.put(agent, "/v1/agent/check/fail/service:c", "");
             awaitWriterChange(first, pool, b);
 
-            // Neither a recovered instance nor new check output changes the writer.
+            // Instance b must remain the writer when c recovers and when the output of b's check
+            // changes.
             first.put(agent, "/v1/agent/check/pass/service:c", "");
             first.put(agent, "/v1/agent/check/pass/service:b?note=changed", "");
             try (HaproxyEnvironment second = start(secondDir)) {
                 awaitWriterChange(second, List.of(), b);
 
-                // The first registry-haproxy is down during the entire maintenance of b, so it
-                // never sees b in maintenance. It must still choose the same new writer as the
-                // second.
+                // Put b into maintenance and take it out again while the first registry-haproxy is
+                // down. That process never sees the maintenance, but it must still switch to the
+                // same new writer as the second registry-haproxy.
                 pool = connectInOldAndCurrentWorker(first, b);
                 first.killRegistryHaproxy();
                 first.put(agent, "/v1/agent/service/maintenance/b?enable=true", "");

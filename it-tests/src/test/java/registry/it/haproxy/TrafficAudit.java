@@ -14,15 +14,22 @@ import registry.it.haproxy.EchoClient.Protocol;
 import registry.it.haproxy.EchoClient.StreamRefusedException;
 
 /**
- * Compares what clients observe with what the test did to the instances. The only failures allowed
- * are requests in flight on a killed instance, connections closed after the drain timeout, and
- * HTTP/2 streams that were refused and are safe to retry. Instances are named {@code
- * SERVICE-NUMBER}. This class is thread-safe.
+ * Checks that every response and failure that a client observes is consistent with the actions of
+ * the test. A response must come from an instance of the requested service. A removed instance must
+ * stop receiving traffic within a deadline. Only these failures are allowed:
+ *
+ * <ul>
+ *   <li>A message failed because its instance was killed.
+ *   <li>A WebSocket or TCP connection was closed after the drain timeout.
+ *   <li>An HTTP/2 stream was refused, so the request is safe to retry.
+ * </ul>
+ *
+ * <p>Instance names must have the form {@code SERVICE-NUMBER}. This class is thread-safe.
  */
 final class TrafficAudit {
     /**
-     * How long an instance may still receive traffic after its removal. The margin allows for an
-     * overloaded host.
+     * How long HAProxy may keep sending new requests to an instance after the test has removed it.
+     * The value is generous because the host may be overloaded.
      */
     private static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
 
@@ -53,7 +60,10 @@ final class TrafficAudit {
     record Message(
             Protocol protocol, String service, Instant connected, Instant sent, String peer) {}
 
-    /** An action of the test whose start and end are recorded. */
+    /**
+     * A test step, such as a kill or a restart, that the audit runs so that it can record when the
+     * step took place.
+     */
     interface Action {
         void run() throws IOException;
     }
@@ -76,7 +86,11 @@ final class TrafficAudit {
         return removalDeadlines.get(instance).plus(drain).plusSeconds(5).isBefore(Instant.now());
     }
 
-    /** Records a restart of {@code registry-haproxy}, during which HAProxy gets no updates. */
+    /**
+     * Runs the given action, which restarts {@code registry-haproxy}. HAProxy receives no updates
+     * during the restart, so this method extends all removal deadlines by the time that the restart
+     * took.
+     */
     void restarting(Action restart) throws IOException {
         Instant from = Instant.now();
         restarting = true;
@@ -130,8 +144,9 @@ final class TrafficAudit {
     }
 
     /**
-     * Returns whether a killed instance explains the failure. If the peer is unknown, the message
-     * must have been in flight when an instance of its service was killed.
+     * Returns whether the message may have failed because the test killed an instance. If the
+     * message's instance is known, that instance must have been killed. Otherwise, any instance of
+     * the same service counts, provided that it was killed while the message was in flight.
      */
     private boolean wasKilled(Message message) {
         if (message.peer() != null) {

@@ -87,8 +87,9 @@ final class UiTrafficIT {
     }
 
     /**
-     * Asserts that traffic alone does not make the controller rewrite its report. Waits until the
-     * report's modify index has stayed the same for three seconds.
+     * Asserts that {@code registry-haproxy} does not keep rewriting its status report in the KV
+     * store merely because HAProxy serves traffic. The assertion passes once the report's modify
+     * index has stayed the same for three seconds.
      */
     private static void assertReportIsNotRewritten(AgentProcess agent) {
         var lastIndex = new AtomicInteger();

@@ -18,9 +18,10 @@ import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
 /**
- * Tests the entry point of the agent image without a container. A script replaces {@code registry}
- * and prints its arguments to standard output and its credentials to standard error. {@code
- * dev/images-test.sh} tests the entry point in real containers.
+ * Tests the entry point script of the agent image without a container. The {@code registry} command
+ * is replaced by a stub. The stub prints its arguments to standard output, and its user ID, group
+ * ID and capabilities to standard error. {@code dev/images-test.sh} tests the entry point in real
+ * containers.
  */
 class EntrypointTest {
     private static final Path SCRIPT =
@@ -71,9 +72,9 @@ class EntrypointTest {
     }
 
     /**
-     * Skips the test unless it runs as root and other users can read the temporary directory.
-     * Otherwise, enables the entry point's permission management, which changes file owners and
-     * drops root privileges.
+     * Enables the entry point's permission management, which changes file owners and drops root
+     * privileges. Skips the test if it is not running as root, or if other users cannot read the
+     * temporary directory.
      */
     private void requireRoot() throws IOException {
         assumeTrue("root".equals(System.getProperty("user.name")), "only root can switch users");

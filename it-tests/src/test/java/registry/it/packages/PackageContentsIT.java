@@ -20,8 +20,9 @@ import registry.it.Launcher;
 /** Builds the Debian packages with {@code dev/packages.sh} and inspects the unpacked files. */
 final class PackageContentsIT {
     /**
-     * Builds the packages in the directory $1 from the distribution $2 and the sources $3. Large
-     * files and the Java runtime are replaced by empty ones, because compressing them takes long.
+     * A script that builds the packages in the directory $1 from the distribution $2 and the
+     * sources $3. It replaces large files and the Java runtime with small placeholders, because
+     * compressing the real files is slow.
      */
     private static final String BUILD =
             """

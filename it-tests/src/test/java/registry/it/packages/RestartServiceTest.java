@@ -45,11 +45,12 @@ class RestartServiceTest {
     }
 
     /**
-     * Runs the restart script.
+     * Runs the restart script with stubbed commands.
      *
-     * @param status the status that the agent reports to systemd
-     * @param registry the stub for the new {@code registry} binary, which is called to generate a
-     *     key and then to read the Autopilot state
+     * @param status the status text that the agent reports to systemd
+     * @param registry the shell code of the stub for the new {@code registry} binary. The restart
+     *     script runs {@code registry keygen} to check that the binary works, and may call it again
+     *     to read the Autopilot state.
      */
     private Result run(String status, String registry) throws IOException {
         writeStub(

@@ -17,8 +17,8 @@ public final class AliasCheck {
      *
      * @param service the ID of the aliased service, or an empty string to alias the node
      * @param exists whether the aliased service is registered on the node
-     * @param isReadable a test for whether the result may reveal the name and output of a failing
-     *     check
+     * @param isReadable a predicate that is true if the alias check's token may read a check. The
+     *     result includes the name and output of a failing check only if the check is readable.
      */
     public static CheckResult evaluate(
             String node,

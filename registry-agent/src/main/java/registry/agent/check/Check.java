@@ -22,9 +22,11 @@ public interface Check {
             ServerClient servers) {}
 
     /**
-     * Runs the check once and blocks until it has a result. Most checks return no later than
-     * shortly after their timeout. A remote alias check is the exception, and blocks for up to five
-     * minutes. A failed check is reported in the result instead of with an exception.
+     * Runs the check once and blocks until the result is known. A failure is returned as a result
+     * and is not thrown.
+     *
+     * <p>The check's timeout limits how long this method blocks. The exception is an alias check of
+     * another node, whose blocking query waits for up to five minutes.
      *
      * @throws InterruptedException if the thread is interrupted, which aborts the check
      */

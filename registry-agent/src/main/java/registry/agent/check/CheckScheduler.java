@@ -27,9 +27,8 @@ public final class CheckScheduler {
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The minimum length of the window in which a check's first run is scheduled at random
-     * (jitter). The window is {@link #JITTER_PER_CHECK} times the number of checks that are waiting
-     * for their first run, but at least this long.
+     * The minimum jitter window. A check first runs at a random time within the jitter window. The
+     * window grows by {@link #JITTER_PER_CHECK} for each check that is waiting for its first run.
      */
     private static final Duration MIN_JITTER = Duration.ofMillis(100);
 

@@ -38,8 +38,9 @@ public final class CheckTls {
     }
 
     /**
-     * Performs a TLS handshake on a connected socket, using the timeout for each read. The caller
-     * must close both sockets.
+     * Performs a TLS handshake on a connected socket and returns the TLS socket. The timeout
+     * applies to each read separately. The caller must close both {@code plain} and the returned
+     * socket.
      */
     static Socket wrap(
             Socket plain, String host, Options options, Duration timeout, String... protocols)

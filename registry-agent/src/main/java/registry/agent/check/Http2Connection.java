@@ -130,7 +130,8 @@ final class Http2Connection implements AutoCloseable {
         Frame frame;
         do {
             frame = read();
-            // During a graceful shutdown (error code 0) the server still acknowledges pings.
+            // A GOAWAY frame with error code 0 announces a graceful shutdown. Keep waiting in that
+            // case, because the server still acknowledges pings.
             if (frame.type == GOAWAY && frame.intAt(4) != 0) {
                 throw goAway(frame);
             }
@@ -180,8 +181,8 @@ final class Http2Connection implements AutoCloseable {
     private Frame readResponseFrame() throws IOException {
         while (true) {
             Frame frame = read();
-            // After a GOAWAY, the server still responds on all streams up to the last stream ID in
-            // the frame.
+            // A GOAWAY frame contains the ID of the last stream that the server may still process.
+            // Fail only if that ID excludes this request's stream.
             if (frame.type == GOAWAY && (frame.intAt(0) & Integer.MAX_VALUE) < REQUEST_STREAM) {
                 throw goAway(frame);
             }

@@ -12,8 +12,8 @@ import registry.common.net.GoUrl;
 
 /**
  * A check that sends an HTTP request. A 2xx status is passing, 429 is a warning, and anything else
- * is critical. It follows up to ten redirects, to HTTP and HTTPS URLs only. The output includes the
- * end of the response body.
+ * is critical. Unless {@code disableRedirects} is set, the check follows up to ten redirects, to
+ * HTTP and HTTPS URLs only. The output includes the end of the response body.
  */
 record HttpCheck(
         String http,

@@ -21,9 +21,12 @@ import registry.common.net.IpAddresses;
 import registry.common.util.ByteArrays;
 
 /**
- * A single HTTP/1.1 request (RFC 9112) on a new connection, with an overall deadline. The JDK's
- * HTTP clients are not used because they do not allow setting {@code Host} or {@code Connection},
- * and their pools and threads are expensive for an agent with thousands of checks.
+ * A client that sends one HTTP/1.1 request (RFC 9112) on a new connection, with an overall
+ * deadline.
+ *
+ * <p>The JDK's HTTP clients are unsuitable for two reasons. They do not allow setting the {@code
+ * Host} and {@code Connection} headers. Their connection pools and threads are also too expensive
+ * for an agent with thousands of checks.
  */
 public record HttpCheckClient(
         GoUrl url,

@@ -14,8 +14,9 @@ import registry.common.net.PercentEncoding;
 import registry.common.util.ByteArrays;
 
 /**
- * The client side of a SOCKS5 CONNECT (RFC 1928) with optional password authentication (RFC 1929).
- * The JDK's implementation takes credentials only from a process-wide authenticator.
+ * A SOCKS5 client that supports the CONNECT command (RFC 1928) and optional password authentication
+ * (RFC 1929). The JDK's SOCKS client is not used, because it accepts credentials only from a
+ * process-wide authenticator.
  */
 final class Socks5 {
     private static final byte VERSION = 5;

@@ -77,7 +77,7 @@ final class TcpDialer {
         return ScopedValue.where(RESTRICTED, true).call(() -> check.run(context));
     }
 
-    /** Resolves the host and connects to the first of its addresses that accepts. */
+    /** Resolves the host name and tries its addresses until one of them accepts the connection. */
     static Socket connect(String host, int port, Duration timeout)
             throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();

@@ -23,7 +23,8 @@ record UdpCheck(String udp) implements Check {
                             TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
             socket.connect(target);
             socket.setSoTimeout(Math.clamp(context.timeout().toMillis(), 1, Integer.MAX_VALUE));
-            // Send one byte, because Java does not transmit an empty datagram here.
+            // The payload is one byte long, because an empty datagram would not be sent on this
+            // connected socket.
             socket.send(new DatagramPacket(new byte[1], 1));
             socket.receive(new DatagramPacket(new byte[1], 1));
             return success;

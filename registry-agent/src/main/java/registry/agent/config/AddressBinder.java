@@ -15,9 +15,8 @@ import registry.agent.config.AgentConfig.Addresses;
 import registry.common.net.IpAddresses;
 
 /**
- * Binds the settings for the agent's listen addresses and advertised addresses, following the rules
- * of Consul 1.9.8. Binding here means converting settings to configuration records; no socket is
- * opened.
+ * Converts the settings for listen addresses and advertised addresses to configuration records,
+ * following the rules of Consul 1.9.8. Despite its name, this class does not bind any socket.
  */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final String UNIX = "unix://";

@@ -158,8 +158,9 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     /**
-     * Returns the host's routable private addresses, or its routable public addresses, in order of
-     * preference.
+     * Returns the host's routable addresses: the private ones if {@code isPrivate} is true, and
+     * otherwise the public ones. The addresses of interfaces with a default route come first. Ties
+     * are broken in favor of IPv4, and then of larger networks.
      */
     private List<HostAddress> forwardable(boolean isPrivate) {
         return host.addresses().stream()

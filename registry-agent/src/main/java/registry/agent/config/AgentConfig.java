@@ -72,7 +72,10 @@ public record AgentConfig(
                 });
     }
 
-    /** Returns this node as the agent registers it in the catalog, with indexes of 0. */
+    /**
+     * Returns the catalog entry that the agent registers for this node. Its create index and modify
+     * index are 0.
+     */
     public Node catalogNode(String id) {
         SortedMap<String, String> meta = new TreeMap<>(node.meta);
         meta.put("consul-network-segment", "");
@@ -132,7 +135,10 @@ public record AgentConfig(
     /** The log settings. {@code level} is TRACE, DEBUG, INFO, WARN or ERR. */
     public record Log(String level, boolean json, @Nullable LogFile file) {}
 
-    /** The restrictions on health checks and the handling of their output. */
+    /**
+     * The agent-wide health check settings. They define which checks are allowed, how check output
+     * is stored and synced, and which TLS files checks use.
+     */
     public record Checks(
             boolean enableScripts,
             boolean enableLocalScripts,
@@ -216,8 +222,9 @@ public record AgentConfig(
             Soa soa) {}
 
     /**
-     * The settings for federation with other datacenters. {@code primary} is empty if this
-     * datacenter does not replicate ACLs.
+     * The settings for federation with other datacenters. {@code primary} is the datacenter from
+     * which this server replicates ACLs. It is empty on a client agent and on a server that does
+     * not replicate ACLs.
      */
     public record Wan(
             List<String> servers, Duration interval, boolean translateAddrs, String primary) {}
@@ -226,8 +233,11 @@ public record AgentConfig(
     public record Soa(int refresh, int retry, int expire, int minTtl) {}
 
     /**
-     * The telemetry settings. The Prometheus format is disabled if {@code prometheusRetention} is
-     * zero. If {@code host} is not empty, it is included in gauge names.
+     * The telemetry settings.
+     *
+     * @param prometheusRetention how long metrics are kept for Prometheus, or zero to disable the
+     *     Prometheus format
+     * @param host the host name to include in gauge names, or an empty string to omit it
      */
     public record Telemetry(
             Duration prometheusRetention,

@@ -52,8 +52,9 @@ public final class ConfigLoader {
     private @Nullable Report report;
 
     /**
-     * A report of how the agent would treat each setting in a set of Consul configuration files.
-     * Entries for individual settings name their file.
+     * A report that shows whether the agent would reject, warn about or support each setting in a
+     * set of Consul configuration files. An entry about a single setting includes the name of the
+     * file that contains the setting.
      */
     public record Report(List<String> rejected, List<String> warnings, List<String> supported) {}
 
@@ -110,14 +111,15 @@ public final class ConfigLoader {
     }
 
     /**
-     * Returns a report on the given files. Errors are collected in the report instead of being
-     * thrown.
+     * Loads the given files and reports which of their settings the agent would reject, warn about
+     * or support. Configuration errors are added to the report instead of being thrown.
      */
     public static Report report(List<String> paths, String format) {
         var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
         var report = new Report(new ArrayList<>(), loader.warnings, new ArrayList<>());
         loader.report = report;
-        // Consul's systemd unit usually passes the data directory as a flag.
+        // Set a placeholder, so that a missing data_dir is not reported as an error. Consul's
+        // systemd unit usually passes the data directory as a flag instead of in a file.
         loader.merged.put("data_dir", ".");
         try {
             report.rejected().addAll(loader.load().errors());

@@ -18,8 +18,10 @@ import registry.agent.check.CheckDefinition;
 import registry.common.os.DurableFiles;
 
 /**
- * Converts the validated tree of one source to service, check and watch definitions. {@code file}
- * is null for the command line.
+ * Extracts the service, check and watch definitions from one validated configuration source.
+ *
+ * @param source the name of the source, for error messages and warnings
+ * @param file the source's file, or null if the source is the command line
  */
 record DefinitionBinder(String source, @Nullable Path file, Consumer<String> warnings) {
     /** The watch types of Consul's service mesh. */

@@ -158,7 +158,11 @@ public final class DefinitionValidator {
                 .findFirst();
     }
 
-    /** Returns whether the status is passing, warning, critical, or empty for the default. */
+    /**
+     * Returns whether a string is valid as the initial status of a check. The valid values are
+     * {@code passing}, {@code warning}, {@code critical} and the empty string, which selects the
+     * default.
+     */
     public static boolean isInitialStatus(String status) {
         return status.isEmpty() || STATUSES.contains(status);
     }

@@ -10,9 +10,10 @@ import registry.agent.config.ValueType.Section;
 /**
  * The result of loading all configuration sources.
  *
- * @param errors problems that disable part of the agent. They make {@code registry validate} fail,
- *     but do not prevent startup, because checks and DNS still work.
- * @param settings all keys that were set, except services, checks and watches
+ * @param errors problems that disable part of the agent, such as HTTPS without a certificate. These
+ *     errors make {@code registry validate} fail. The agent still starts, because its checks and
+ *     DNS interface are not affected.
+ * @param settings the merged values of all keys that were set, except services, checks and watches
  */
 public record LoadedConfig(
         AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {

@@ -12,7 +12,8 @@ import registry.api.Weights;
 
 /**
  * The definition of a service instance from a file, a flag or an API request. {@code id} defaults
- * to the name. The service mesh settings are stored but have no effect.
+ * to the name. The service mesh settings, {@code proxy} and {@code connect}, have no effect. They
+ * are stored if they come from an API request, and dropped if they come from the configuration.
  */
 public record ServiceDefinition(
         String id,

@@ -19,8 +19,8 @@ public final class ServiceDefinitionParser {
     private ServiceDefinitionParser() {}
 
     /**
-     * Parses a service. An empty {@code Check} is ignored, because Go clients send one for an unset
-     * struct.
+     * Parses a service definition. An empty {@code Check} object is ignored, because Go clients may
+     * send one for a service that has no check.
      */
     public static ServiceDefinition service(RequestBodyDecoder body) {
         body.limit("Tags", DefinitionValidator.MAX_TAGS, DefinitionValidator.TOO_MANY_TAGS);
@@ -30,8 +30,9 @@ public final class ServiceDefinitionParser {
         // the default.
         Weights weights = body.optional("Weights", Weights.class);
         ServiceDefinition service = body.record(ServiceDefinition.class);
-        // Clients older than Consul 1.7 send these fields. So do clients that re-register a
-        // service with the output of /v1/agent/services.
+        // Ignore the extra fields that some clients written for Consul 1.6 and earlier send.
+        // Service and Datacenter also appear when a client registers a service again with the
+        // output of /v1/agent/services.
         body.ignore("ServiceWeights", "Service", "Datacenter");
         var checks = new ArrayList<>(service.checks());
         if (check != null && !check.equals(NO_CHECK)) {

@@ -67,7 +67,7 @@ record Settings(ObjectNode tree, Section section) {
         return tree.path(setting.name());
     }
 
-    /** Returns the section under {@code key}, which is empty if it is missing. */
+    /** Returns the section under {@code key}, or an empty section if the key is not set. */
     Settings section(String key) {
         var type = (Section) setting(key).type();
         return value(setting(key)) instanceof ObjectNode object

@@ -99,7 +99,10 @@ final class SourceReader {
         }
     }
 
-    /** Parses HCL, which may also be written as JSON. Errors include the line and column. */
+    /**
+     * Parses HCL. Input that starts with an opening brace is parsed as JSON, which HCL allows. An
+     * HCL syntax error includes the line and column.
+     */
     static JsonNode parseHcl(String name, byte[] text) {
         String decoded = new String(text, StandardCharsets.UTF_8);
         if (decoded.stripLeading().startsWith("{")) {

@@ -32,10 +32,11 @@ final class SourceValidator {
     private final List<String> unknown = new ArrayList<>();
 
     /**
-     * A key that a source sets.
+     * An occurrence of a key in a configuration source.
      *
-     * @param isActive whether the value changes anything. It is false for the default value, for an
-     *     empty or disabling value, and for a key in a section with {@code enabled = false}.
+     * @param isActive whether the value requests behavior other than the default. It is false if
+     *     the value is the default, is empty or turns the feature off. It is also false if the
+     *     key's section has {@code enabled = false}.
      */
     record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 

@@ -18,7 +18,10 @@ sealed interface ValueType {
         TEXT_MAP("an object of strings"),
         /** A map from names to lists of strings, such as HTTP headers. */
         TEXTS_MAP("an object of lists of strings"),
-        /** Any value. It is validated elsewhere or ignored. */
+        /**
+         * A value of any type. This type is used for settings that are ignored or are validated by
+         * other code.
+         */
         ANY("anything");
 
         private final String description;
@@ -34,8 +37,10 @@ sealed interface ValueType {
     }
 
     /**
-     * An object with a fixed set of keys. The map contains each setting under its normalized name
-     * and its aliases.
+     * An object with a fixed set of keys.
+     *
+     * @param keys the settings by normalized name. A setting has an additional entry for each of
+     *     its aliases.
      */
     record Section(Map<String, Setting> keys) implements ValueType {}
 

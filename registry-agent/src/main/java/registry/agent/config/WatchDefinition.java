@@ -40,7 +40,8 @@ public record WatchDefinition(String type, ObjectNode parameters) {
             Map.of("key", "key", "keyprefix", "prefix", "service", "service");
 
     /**
-     * Returns the first error in the parameters, if any. A missing handler is not an error here.
+     * Validates the parameters and returns the first error, if any. This method does not require a
+     * handler; use {@code hasHandler} to check for one.
      */
     public Optional<String> validate() {
         Set<String> known = PARAMETERS.getOrDefault(type, Set.of());

@@ -134,7 +134,8 @@ public final class ConsulMigration {
             List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> skipped) {}
 
     /**
-     * Parses the registrations in Consul's files, skipping those that are invalid or not allowed.
+     * Parses the registrations in Consul's files. Skips registrations that cannot be parsed, and
+     * script checks unless they are enabled.
      *
      * @param scriptsEnabled whether script checks may be registered through the API
      */
@@ -252,8 +253,8 @@ public final class ConsulMigration {
     }
 
     /**
-     * Logs why the cluster state was not imported. With several servers, only the operator can
-     * determine which one has the latest state.
+     * Logs that the cluster state was not imported and, on a server, how to import it manually. In
+     * a cluster of several servers, the operator has to find the server with the latest state.
      */
     private void logManualImportSteps(boolean isServer) {
         if (!isServer) {

@@ -176,8 +176,9 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Waits for a leader of the cluster whose ID is in the backups. If there is no such ID, selects
-     * the cluster as a client agent does.
+     * Blocks until this node's cluster has a leader. The cluster is identified by the cluster ID in
+     * the backups. If the backups contain no cluster ID, {@code ClusterBinding} selects the
+     * cluster, as it does on a client agent.
      */
     private void awaitLeader(
             GossipMembership membership, String id, @Nullable TransportTls tls, Keyring keys)

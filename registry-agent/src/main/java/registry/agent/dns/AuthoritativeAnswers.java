@@ -169,9 +169,12 @@ record AuthoritativeAnswers(
     }
 
     /**
-     * Returns whether a name without instances may have subdomains. For such a name, the response
-     * must be NODATA instead of NXDOMAIN. There are two cases: an RFC 2782 label such as {@code
-     * _tcp}, and the trailing labels of a tag that contains dots.
+     * Returns whether a service name that matches no instances may be the parent of a name that
+     * does. The response for such a name must be NODATA instead of NXDOMAIN.
+     *
+     * <p>There are two cases. {@code _tcp.service} is the parent of the RFC 2782 name {@code
+     * _web._tcp.service}. If an instance has the tag {@code a.b}, then {@code b.web.service} is the
+     * parent of {@code a.b.web.service}.
      */
     private static boolean isParent(String service, String tag, List<DnsInstance> all) {
         return tag.isEmpty()
@@ -203,8 +206,8 @@ record AuthoritativeAnswers(
             answerLimit = Math.min(answerLimit, config.dns().addressLimit());
         }
         int maxAnswers = Math.min(answerLimit, lookup.sizeLimit().maxFittingAnswers(type));
-        // Deduplicate by key, because a Record recomputes its hash from its wire form on every
-        // call.
+        // Detect duplicates with separate keys instead of with the records themselves.
+        // Record.hashCode() is slow, because it encodes the record on every call.
         var seen = new HashSet<Object>();
         var random = ThreadLocalRandom.current();
         for (int i = 0; i < chosen.length; i++) {

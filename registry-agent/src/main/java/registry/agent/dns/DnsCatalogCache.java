@@ -81,7 +81,10 @@ final class DnsCatalogCache {
     @GuardedBy("this")
     private Map<String, String> addresses = Map.of();
 
-    /** The {@link System#nanoTime} at which the read of {@link #addresses} started. */
+    /**
+     * The time at which the catalog read that produced {@link #addresses} started, as a {@link
+     * System#nanoTime} value.
+     */
     @GuardedBy("this")
     private long addressesReadNanos = System.nanoTime();
 
@@ -221,12 +224,18 @@ final class DnsCatalogCache {
                 });
     }
 
-    /** Returns whether any node name ends with a dot followed by {@code labels}. */
+    /**
+     * Returns whether any node name is a subdomain of {@code labels}. For example, the node name
+     * {@code db.east} is a subdomain of {@code east}.
+     */
     boolean hasNodeBelow(String labels) {
         return isSuffix(labels, nodes().names());
     }
 
-    /** Returns whether any prepared query name ends with a dot followed by {@code labels}. */
+    /**
+     * Returns whether the name of any prepared query is a subdomain of {@code labels}. For example,
+     * the query name {@code db.east} is a subdomain of {@code east}.
+     */
     boolean hasQueryBelow(String labels) {
         ApiResponse reply = read(QueryEndpoint.LIST, "");
         var names = new ArrayList<String>();

@@ -104,8 +104,10 @@ final class DnsNames {
         }
 
         /**
-         * Returns whether this name matches an address, which is given in hexadecimal. An
-         * incomplete name matches every address of its IP family that starts with {@code digits}.
+         * Returns whether this reverse lookup name refers to the given IP address, or to a network
+         * that contains the address.
+         *
+         * @param address the IP address in hexadecimal
          */
         boolean covers(String address) {
             return address.length() == length && address.startsWith(digits);

@@ -77,7 +77,8 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Returns the response in wire format, or null if the packet is malformed or is not a query.
+     * Returns the response in wire format. Returns null if the packet is malformed, has too many
+     * records, has no question, or is itself a response.
      *
      * @param tcp true if the query arrived over TCP, false for UDP
      * @throws WouldBlockException if this handler must not block and cannot answer from memory

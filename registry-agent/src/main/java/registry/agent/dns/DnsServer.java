@@ -53,8 +53,9 @@ public final class DnsServer implements AutoCloseable {
     private final Semaphore catalogQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
 
     /**
-     * A separate limit for recursive and reverse lookups, so that an unresponsive recursor cannot
-     * block catalog queries.
+     * The concurrency limit for UDP queries that need a recursor or a reverse lookup of a service
+     * address. These queries have a separate limit, so that an unresponsive recursor cannot block
+     * catalog queries.
      */
     private final Semaphore slowQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
 
@@ -65,8 +66,8 @@ public final class DnsServer implements AutoCloseable {
                     DnsServer::closeQuietly);
 
     /**
-     * The limit on TCP queries that are answered from memory concurrently. The limit leaves half of
-     * the CPUs for other work.
+     * The permits for answering TCP queries from memory. There is one permit for every two CPUs, so
+     * that TCP queries cannot occupy all CPUs.
      */
     private final Semaphore cpuPermits =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
@@ -180,7 +181,8 @@ public final class DnsServer implements AutoCloseable {
             } catch (IOException e) {
                 if (!closed) {
                     log.warn("failed to accept DNS connection: error=\"{}\"", e.toString());
-                    // The error persists while the process is out of file descriptors.
+                    // Pause before retrying. If the process has run out of file descriptors,
+                    // accept() would fail again immediately.
                     LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
                 }
             }

@@ -51,8 +51,9 @@ sealed interface QuestionName {
     /**
      * Parses a query name.
      *
-     * @param labels the lowercase labels before the domain
-     * @param datacenter the only datacenter that the name may specify
+     * @param labels the labels that precede the domain, in lowercase
+     * @param datacenter the datacenter that is being queried. A name that specifies a different
+     *     datacenter is parsed as nonexistent.
      */
     static QuestionName of(List<String> labels, int type, String datacenter) {
         int keyword = labels.size() - 1;
@@ -79,8 +80,9 @@ sealed interface QuestionName {
     }
 
     /**
-     * Parses a name without a keyword: the domain itself, a datacenter, or the short form {@code
-     * _service._tag} for SRV queries.
+     * Parses a name that contains none of the {@code KEYWORDS}. The valid names of this kind are
+     * the domain itself, a datacenter, the short SRV form {@code _service._tag}, and its parent
+     * {@code _tag}.
      */
     private static QuestionName parseWithoutKeyword(
             List<String> labels, int type, String datacenter) {

@@ -24,7 +24,7 @@ import org.xbill.DNS.Type;
  */
 @SuppressWarnings(
         "ArrayRecordComponent") // Array components are safe here, because equals() is never called
-                                // on this record.
+// on this record.
 record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Name host) {
     private static final int IPV4_BYTES = 4;
     private static final int MAX_TXT_STRING_BYTES = 255;
@@ -63,8 +63,9 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
     }
 
     /**
-     * Returns the address or CNAME record for this target, or null if there is none for the query
-     * type. As in Consul, TXT queries also receive addresses.
+     * Returns a CNAME record if this target is a host name, and otherwise an A or AAAA record.
+     * Returns null if the target has no IP address that matches the query type. As in Consul, a TXT
+     * query also matches the address.
      */
     @Nullable Record record(Name name, int type, long ttl) {
         if (ip == null) {

@@ -15,13 +15,18 @@ final class ResponseBuilder {
     final List<Group> groups = new ArrayList<>();
     final List<Record> authority = new ArrayList<>();
 
-    /** The additional records that are included regardless of which answers are kept. */
+    /**
+     * The additional records that do not belong to a particular answer. They stay in the response
+     * when answers are dropped.
+     */
     final List<Record> additional = new ArrayList<>();
 
     final int rcode;
     final boolean authoritative;
 
-    /** Whether answers were omitted because of the limit on their number. */
+    /**
+     * Whether answers were omitted because the response had reached the maximum number of answers.
+     */
     boolean exceedsAnswerLimit;
 
     /** Whether answers were omitted because they could not fit in the message. */

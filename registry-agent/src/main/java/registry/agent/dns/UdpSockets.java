@@ -38,8 +38,8 @@ final class UdpSockets implements AutoCloseable {
     /**
      * A received datagram.
      *
-     * @param local the local address that it was sent to
-     * @param channel the channel that sends from that address
+     * @param local the local address that the datagram was sent to
+     * @param channel the channel that is bound to {@code local}, on which the response must be sent
      */
     record Datagram(
             byte[] packet, InetSocketAddress client, InetAddress local, DatagramChannel channel) {}
@@ -109,7 +109,8 @@ final class UdpSockets implements AutoCloseable {
                         new Datagram(packet, client, (InetAddress) key.attachment(), channel));
             }
         } catch (IOException e) {
-            // The channel was closed, or an earlier response caused an ICMP error.
+            // The error can be ignored. Either the channel was closed, or the socket reported an
+            // ICMP error for a response that was sent earlier.
         }
     }
 

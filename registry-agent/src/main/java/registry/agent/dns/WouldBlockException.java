@@ -9,8 +9,9 @@ final class WouldBlockException extends RuntimeException {
     static final WouldBlockException INSTANCE = new WouldBlockException();
 
     /**
-     * The instance for a query that needs a recursor or a read of all instances. Such queries have
-     * a separate concurrency limit, so that they cannot block ordinary catalog queries.
+     * The exception for a slow query, which is a query that needs a recursor or has to read all
+     * service instances. Slow UDP queries have their own concurrency limit, so that they cannot
+     * block ordinary catalog queries.
      */
     static final WouldBlockException SLOW_QUERY = new WouldBlockException();
 

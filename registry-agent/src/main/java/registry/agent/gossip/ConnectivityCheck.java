@@ -38,8 +38,8 @@ public final class ConnectivityCheck {
     }
 
     /**
-     * Sets the listener that runs when the result of {@link #diagnose} may have changed. It must
-     * not block.
+     * Sets the listener that is called when the result of {@link #diagnose} may have changed. The
+     * listener must not block.
      */
     public void onChange(Runnable listener) {
         this.listener = listener;

@@ -25,10 +25,11 @@ final class Displacements {
     static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
 
     /**
-     * How far another member's clock is assumed to be behind this node's clock, at most. A member
-     * discards a record whose incarnation is too far ahead of its own clock, so it could not refute
-     * that record. {@code hold} therefore accepts a record only if a member with such a slow clock
-     * would accept it too.
+     * The maximum time by which another member's clock is assumed to lag behind this node's clock.
+     *
+     * <p>An incarnation is a timestamp, and a member discards any record whose incarnation is too
+     * far ahead of the member's clock. A member cannot refute a record that it has discarded.
+     * {@code hold} therefore validates the incarnation against the local time minus this skew.
      */
     private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
 

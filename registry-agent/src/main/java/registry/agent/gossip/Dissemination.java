@@ -48,8 +48,9 @@ class Dissemination {
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The rate limit for sending the full table during table comparisons. The minimum interval
-     * between two such responses is this value times the number of members in the table.
+     * The rate limit for full-table responses in table comparisons, in milliseconds per member. For
+     * example, a node with a table of 100 members responds with its table at most once every five
+     * seconds.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -123,7 +124,12 @@ class Dissemination {
         return GossipMessage.hello(node.record(), clock.upMillis());
     }
 
-    /** Contacts a seed, and either requests its full table or only compares digests. */
+    /**
+     * Sends a message to a seed.
+     *
+     * @param wantsTable true to request the seed's full member table, or false to start a table
+     *     comparison by sending a digest
+     */
     void contact(Seed seed, boolean wantsTable) {
         GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
         node.emit(

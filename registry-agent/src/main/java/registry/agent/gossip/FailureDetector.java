@@ -55,16 +55,17 @@ class FailureDetector {
     private static final long PROBE_INTERVAL_MILLIS = 200;
 
     /**
-     * How long a process may be silent before it is considered failed. A five-second outage must be
-     * tolerated, so the timeout also covers the heartbeat interval before the outage and the probe
-     * after it.
+     * How long a process may be silent before it is considered failed. The timeout must tolerate an
+     * outage of five seconds. It adds one heartbeat interval, because the last heartbeat can
+     * precede the outage by that much. It also adds two probe intervals, so that a probe can
+     * succeed after the outage.
      */
     private static final long FAILURE_TIMEOUT_MILLIS =
             5_000 + HEARTBEAT_INTERVAL_MILLIS + 2 * PROBE_INTERVAL_MILLIS;
 
     /**
-     * The failure timeout while the host of the process refuses connections, as it does during an
-     * agent restart.
+     * The extended failure timeout that applies while connections to the process are refused.
+     * Refused connections suggest that the agent is restarting.
      */
     private static final long RESTART_TIMEOUT_MILLIS = 10_000;
 
@@ -75,8 +76,8 @@ class FailureDetector {
     static final long REPORTED_FAILURE_TIMEOUT_MILLIS = HEARTBEAT_INTERVAL_MILLIS + 100;
 
     /**
-     * The delay between losing a connection and the first probe, because a process can still
-     * respond while it is exiting.
+     * The delay between losing the connection to a process and the first probe. An exiting process
+     * could still respond to an immediate probe and would then appear healthy.
      */
     private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
 
@@ -87,9 +88,9 @@ class FailureDetector {
     private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * The delay before missing heartbeats are reported. It starts when a neighbor first responds to
-     * a ping while its heartbeats are overdue. The delay avoids a false report after a pause or a
-     * partition, when a ping response can arrive just before the next heartbeat.
+     * How long a neighbor must keep responding to pings while its heartbeats are overdue before
+     * this node reports the heartbeats as missing. The delay prevents a false report at the end of
+     * a pause or a partition, when a ping response can arrive just before the next heartbeat.
      */
     private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
@@ -100,7 +101,10 @@ class FailureDetector {
     private long nextHeartbeat = Long.MIN_VALUE;
     private long wakeAt;
 
-    /** The neighbor in the last {@link ProtocolAction.HeartbeatsMissing} action. */
+    /**
+     * The process ID of the neighbor whose heartbeats are currently reported as missing, or null if
+     * there is none.
+     */
     private @Nullable UUID reportedNeighbor;
 
     FailureDetector(LocalNode node) {
@@ -109,7 +113,7 @@ class FailureDetector {
         this.localAddress = Objects.requireNonNull(node.record().socketAddress());
     }
 
-    /** Returns the latest time at which {@link #tick} must be called next. */
+    /** Returns the deadline for the next call to {@link #tick}. */
     long wakeAt() {
         return wakeAt;
     }
@@ -117,8 +121,8 @@ class FailureDetector {
     // Monitored processes
 
     /**
-     * Replaces the set of neighbors. A process that is not a neighbor remains monitored only if it
-     * is a suspect and is still in the member table.
+     * Replaces the set of neighbors. Stops monitoring all other processes, except for suspects that
+     * are still in the member table.
      *
      * @return the processes that have just become neighbors
      */
@@ -195,8 +199,8 @@ class FailureDetector {
     }
 
     /**
-     * Stops probing a process after its record has changed. Has no effect on a neighbor, because
-     * only this node's own observations decide whether a neighbor is alive.
+     * Stops probing a suspect because a newer record of it has been stored. Does nothing if the
+     * suspect is a neighbor, because only a message from the neighbor itself clears that suspicion.
      */
     void endSuspicion(UUID process) {
         peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
@@ -252,8 +256,9 @@ class FailureDetector {
     }
 
     /**
-     * Reports one neighbor whose heartbeats are missing, preferring a server, or reports that no
-     * heartbeats are missing.
+     * Emits a {@code HeartbeatsMissing} action if the neighbor to report has changed. If the
+     * heartbeats of several neighbors are missing, the action names only one of them, preferably a
+     * server. If no heartbeats are missing, the action's neighbor is null.
      */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =
@@ -279,8 +284,8 @@ class FailureDetector {
                     now - peer.aliveAt);
             peer.isProbed = true;
             peer.nextProbe = now;
-            // Round 0 sends only a TCP ping. If silence is the only reason for the suspicion, skip
-            // that round and start with UDP.
+            // Probing normally starts with round 0, which sends only a TCP ping. A process that is
+            // suspected only because it is silent starts with round 1, which sends a UDP ping.
             peer.probeRound = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
         }
         if (now < peer.nextProbe) {
@@ -310,9 +315,9 @@ class FailureDetector {
     }
 
     /**
-     * Selects neighbors of the target, other than this node, to probe the target indirectly. If the
-     * target is not this node's neighbor, at most two are selected, because several nodes are
-     * already probing it.
+     * Selects the members that are requested to ping a suspect on behalf of this node. The members
+     * are chosen from the suspect's other neighbors. If this node is not one of the suspect's
+     * neighbors, it selects at most two, because several nodes are already probing the suspect.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
         return node.sample(
@@ -343,10 +348,12 @@ class FailureDetector {
     // Incoming events
 
     /**
-     * Records that a message from a process has arrived. This clears any suspicion, unless the
-     * message arrives during the short delay between a lost connection and the first probe.
+     * Records that a message from a process has arrived, and stops suspecting the process. A
+     * message that arrives between the loss of the connection and the first probe does not clear
+     * the suspicion.
      *
-     * @return whether the process is a neighbor whose connection had been lost
+     * @return whether the process is a neighbor that has responded again after its connection was
+     *     lost
      */
     boolean onAlive(UUID process) {
         long now = clock.now();
@@ -460,7 +467,7 @@ class FailureDetector {
                     relayAck(source, target, address);
                 }
             }
-            case SUSPECT -> {} // MembershipProtocol handles this kind.
+            case SUSPECT -> {} // MembershipProtocol handles SUSPECT datagrams.
         }
     }
 

@@ -143,7 +143,8 @@ final class GossipEventLoop extends Protocol {
 
     /**
      * Queues an event without blocking. May be called from any thread, even before {@link #start}.
-     * A heartbeat does not wake the event loop and is processed before the next tick.
+     * Every event except a heartbeat wakes the event loop. A heartbeat stays in the queue until the
+     * loop wakes for another event or for the next tick.
      */
     void accept(ProtocolEvent event) {
         enqueue(event, 0);

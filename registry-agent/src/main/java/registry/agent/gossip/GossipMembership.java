@@ -104,7 +104,10 @@ public final class GossipMembership implements Membership {
     private final CompletableFuture<Void> announced = new CompletableFuture<>();
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
 
-    /** The current join addresses, each with the node that last responded there, if any. */
+    /**
+     * A map from each current join address to the node that last responded at that address. The
+     * value is empty if no node has responded yet.
+     */
     private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
 
     /** The time when the seeds were last contacted, as returned by {@link GossipEventLoop#now}. */
@@ -220,12 +223,12 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Runs {@link #open} on a background thread, because finding other members can take seconds
-     * when all agents start together. A server can continue its startup in the meantime if its Raft
-     * peers are stored on disk or if it is the only server.
+     * Runs {@link #open} on a background thread, so that the agent's startup can continue. Finding
+     * other members can take seconds when all agents start together. A server may use this method
+     * only if its Raft peers are stored on disk or if it is the only server.
      *
-     * @throws IOException if the TCP port cannot be bound. The port is checked synchronously, so
-     *     that startup fails before any cluster state is written.
+     * @throws IOException if the TCP port cannot be bound. The port is checked before this method
+     *     returns, so that startup fails before any cluster state is written.
      */
     public void openInBackground() throws IOException {
         checkPortAvailable();
@@ -262,9 +265,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Makes this node visible to other members. The agent calls this method once its startup can no
-     * longer fail and its checks are running. Blocks for up to one second until a server has
-     * acknowledged the announcement.
+     * Makes this node visible to other members, and waits up to one second for a server to
+     * acknowledge the announcement. The agent calls this method after it has started its checks and
+     * completed all startup steps that can fail.
      */
     public void announce() {
         protocol.accept(new ProtocolEvent.Started());
@@ -302,7 +305,8 @@ public final class GossipMembership implements Membership {
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
-            // Release the port first, in case the channel has already bound it.
+            // Check whether the port caused the failure, to report a precise error. Close the
+            // channel first, because the channel may have bound the port itself.
             close();
             checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);
@@ -323,9 +327,11 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Contacts the seeds with exponential backoff up to {@code retry_interval}, and saves the
-     * current members. The backoff is capped at eight seconds while this node is alone or is a
-     * client without a live server. The cap lets the node find replacement servers quickly.
+     * Contacts the seeds if a join attempt is due, saves the current members, and schedules the
+     * next call. The backoff between attempts doubles up to {@code retry_interval}. While this node
+     * is isolated, the backoff is limited to eight seconds, so that the node finds replacement
+     * servers quickly. A node is isolated if it knows no other live member, or if it is a client
+     * that knows no live server.
      */
     private void retryJoin(long backoffMillis) {
         List<MemberRecord> others =
@@ -408,9 +414,11 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Returns the number of joined addresses that do not belong to another datacenter.
+     * Verifies that at least one joined address may belong to this datacenter. An address is
+     * excluded only if a node of another datacenter has responded there.
      *
-     * @throws ApiException with Consul's message if all addresses belong to another datacenter
+     * @return the number of addresses that were not excluded
+     * @throws ApiException with Consul's message if all addresses belong to other datacenters
      */
     private int requireSameDatacenter(List<Seed> joined) {
         List<String> errors = new ArrayList<>();
@@ -556,8 +564,8 @@ public final class GossipMembership implements Membership {
             return ProbeResult.NOT_FOUND;
         }
         IdentityProbe.Identity expected = identityInThisCluster(target.id());
-        // The port in a member record may be forged, so this node's configured port is tried as
-        // well.
+        // Another member may have forged the port in the member record. If that port differs from
+        // this node's gossip port, probe the target on this node's port number first.
         if (port != config.port()
                 && IdentityProbe.send(
                                 new InetSocketAddress(host, config.port()),

@@ -9,11 +9,11 @@ import registry.api.json.Json;
 /**
  * A message between members, sent as JSON over TCP.
  *
- * <p>A node can request the receiver's full member table by setting {@code ask} and including its
- * own record in {@code self}. If {@code self} is missing or describes another member, the receiver
- * responds with the receiver's record instead of the table.
+ * <p>To request the receiver's full member table, a node sets {@code ask} and puts its own record
+ * in {@code self}. If the request does not contain the sender's record, the receiver does not send
+ * the table and responds only with its own record.
  *
- * @param self the record of the member that created the message, or null if it is omitted
+ * @param self the record of the member that created the message, or null if the record is omitted
  * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
  * @param members records of other members
  * @param ask whether the sender requests the receiver's full member table
@@ -168,9 +168,9 @@ record GossipMessage(
     }
 
     /**
-     * Returns a copy of this broadcast for forwarding. The copy keeps the payload and the
-     * originator's record. It omits the other members' records, the table request, the comparison
-     * and the envelope.
+     * Returns the copy of this broadcast that is forwarded to other members. The copy contains only
+     * the user event or keyring message, and the record and uptime of the member that created the
+     * broadcast.
      */
     GossipMessage forForwarding() {
         return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);

@@ -44,11 +44,14 @@ final class GossipTcp extends TCP {
 
     private static final int ID_BYTES = 16;
 
-    /** The maximum message size, which leaves room for a full member table and the other fields. */
+    /**
+     * The maximum size of a message. It is the maximum size of the member table plus 256 KiB for
+     * the message's other fields.
+     */
     static final int MAX_MESSAGE_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 
     /**
-     * The size of the largest message that is exempt from the memory quota for incoming messages.
+     * The size above which an incoming message counts against the memory quota for gossip messages.
      */
     private static final int QUOTA_THRESHOLD_BYTES = 16 << 10;
 
@@ -70,13 +73,13 @@ final class GossipTcp extends TCP {
         setBindPort(config.port());
         setPortRange(0);
         setExternalAddr(config.advertiseAddress());
-        setBundlerType("no-bundler"); // Sending never blocks.
+        setBundlerType("no-bundler"); // Sending never blocks, so no sender thread is needed.
         setMessageProcessingPolicy(
                 "direct"); // Handle messages on the reader thread, because handling only decodes
-                           // and queues them.
+        // and queues them.
         logDetails(false);
         setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
-        setBufferedInputStreamSize(0); // The sockets buffer their input.
+        setBufferedInputStreamSize(0); // The gossip sockets have their own input buffers.
         getThreadPool().setMinThreads(0).setMaxThreads(200);
         time_service_interval = CLOCK_INTERVAL_MILLIS;
         setConnExpireTime(IDLE_TIMEOUT_MILLIS);
@@ -110,8 +113,8 @@ final class GossipTcp extends TCP {
 
     /**
      * Sends the 16-byte ID of this process followed by the payload. The JGroups message format is
-     * not used because it is unsafe: a receiver would allocate buffers and instantiate classes as
-     * the message specifies, without validation.
+     * avoided for security reasons. That format lets the sender choose which buffer sizes the
+     * receiver allocates and which classes it instantiates.
      */
     private void send(Message message) {
         var self = (UUID) local_addr;
@@ -147,8 +150,9 @@ final class GossipTcp extends TCP {
             srv.getConnection(to);
             if (!srv.running()) {
                 disconnect(
-                        to); // The transport has stopped. If left open, this connection would make
-                // the peer reject a new one.
+                        to); // The transport stopped while connecting. The peer would reject a new
+                             // connection from this address
+                // while this one is open.
             }
             return srv.running();
         } catch (ConnectException e) {
@@ -185,8 +189,8 @@ final class GossipTcp extends TCP {
         if (length <= ID_BYTES || length > MAX_MESSAGE_BYTES) {
             throw new IOException("invalid gossip message length: " + length + " bytes");
         }
-        // The sender's address is self-reported and cannot be trusted, so the quota treats each
-        // connection as a separate client.
+        // The memory quota is tracked per connection instead of per sender address, because the
+        // peer reports that address itself and could forge it.
         var stream = (DataInputStream) in;
         var readDone = new CompletableFuture<@Nullable Void>();
         readDone.orTimeout(readTimeoutMillis, TimeUnit.MILLISECONDS)

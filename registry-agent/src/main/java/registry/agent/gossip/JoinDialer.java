@@ -18,9 +18,10 @@ import registry.rpc.encryption.HandshakeRejectedException;
  */
 record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
-     * Dials each address in turn and returns those at which an agent responded. Blocks.
+     * Connects to each address in turn, and returns the addresses at which an agent responded.
+     * Blocks until all addresses have been tried.
      *
-     * @throws ApiException if no agent responded, with one line for each address
+     * @throws ApiException if no agent responded. The message contains one error for each address.
      */
     List<Seed> dialAll(List<String> addresses) {
         List<Seed> reachable = new ArrayList<>();

@@ -20,11 +20,12 @@ class LocalClock {
     }
 
     /**
-     * Advances the clock at the start of a protocol step. If the step is more than 20 ms late, the
-     * delay counts as a stall and the clock advances only to {@code due}.
+     * Advances the clock at the start of a protocol step. If the step starts more than 20 ms after
+     * {@code due}, this process is considered to have stalled. The clock then advances only to
+     * {@code due}, so the stall does not count toward any timeout.
      *
      * @param time the current monotonic time
-     * @param due the time on this clock for which the step was scheduled
+     * @param due the time at which the step should have started, on this clock
      * @return the duration of the stall in milliseconds, or 0 if there was none
      */
     long advance(long time, long due) {

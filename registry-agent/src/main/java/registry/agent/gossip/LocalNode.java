@@ -115,10 +115,13 @@ final class LocalNode {
     }
 
     /**
-     * Prepares to refute a received record that has this node's process ID, name or node ID. The
-     * received record may be forged or belong to another process. If such a record could supersede
-     * the local record, this method raises the local incarnation above the received one. Does
-     * nothing while this node is leaving.
+     * Checks whether a received record about this node has to be refuted, and raises the local
+     * incarnation if the refutation requires it. Does nothing while this node is leaving.
+     *
+     * <p>A record is about this node if it has this node's process ID, name or node ID. It may be a
+     * failure report, a forgery, or the record of another process. A new version is enough to
+     * override a failure report. In the other cases, the local incarnation must exceed the received
+     * one.
      *
      * @return whether this node must announce a new version of its record
      */
@@ -132,7 +135,8 @@ final class LocalNode {
             change(record.facts(), update.incarnation() + 1, record.version());
             return true;
         }
-        // The current record already supersedes an older version.
+        // An older version needs no refutation, because the local record supersedes it. Refute the
+        // current version if another member has modified it, for example to FAILED.
         return update.version() == record.version() && !update.equals(record);
     }
 }

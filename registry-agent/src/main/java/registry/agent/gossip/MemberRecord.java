@@ -17,16 +17,16 @@ import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * A member's description of itself, together with its state. Other members may change the state,
- * for example to FAILED. This record is the JSON wire format.
+ * The gossiped description and state of one member, in its JSON wire format. Each member creates
+ * its own record. Other members may change the record's state, for example to FAILED.
  *
  * @param facts key-value metadata for other members. It is not shown in {@code /v1/agent/members}.
  * @param process the random ID of the agent process, which changes on every restart
- * @param incarnation a number that orders records with the same name; the higher incarnation wins.
- *     It starts as the process's start time in milliseconds, and the member raises it to refute a
- *     conflicting record.
- * @param version a counter that only the member itself increments. A higher version overrides a
- *     state that other members have set.
+ * @param incarnation the number that decides between two records with the same name. The higher
+ *     incarnation wins. The initial value is normally the process's start time in milliseconds. The
+ *     member raises it to refute a conflicting record.
+ * @param version the number that decides between two records with the same incarnation. Only the
+ *     member itself increments it, so a new version overrides a state that other members have set.
  * @param since the wall-clock time in milliseconds at which {@code state} began, according to the
  *     node that set the state
  */
@@ -53,10 +53,12 @@ record MemberRecord(
     private static final int MAX_PORT = 65_535;
 
     /**
-     * How far an incarnation, read as a time in milliseconds, may be ahead of the local clock. A
-     * record with a higher incarnation is rejected. Because this limit advances with the clock, a
-     * member can always choose an incarnation that is higher than a forged one. The margin of about
-     * a thousand years exceeds any clock error.
+     * The maximum amount by which an incarnation may exceed the current time in milliseconds. A
+     * record with a higher incarnation is rejected.
+     *
+     * <p>With a fixed limit, an attacker could forge a record with the highest incarnation, and the
+     * member could never refute it. This limit rises with the clock, so a higher incarnation always
+     * becomes available. The margin is about a thousand years, which exceeds any clock error.
      */
     static final long INCARNATION_MARGIN_MILLIS = Duration.ofDays(365_000).toMillis();
 
@@ -114,15 +116,16 @@ record MemberRecord(
     }
 
     /**
-     * Returns a copy that entered the given state at wall-clock time {@code now}. The version is
-     * unchanged.
+     * Returns a copy with the given state and with {@code since} set to the wall-clock time {@code
+     * now}. The version is unchanged.
      */
     MemberRecord withState(State next, long now) {
         return with(facts, incarnation, version, next, now);
     }
 
     /**
-     * Returns a copy with a marker that the process has exited while its host is still reachable.
+     * Returns a copy with a marker that tells other members that the agent has stopped but its host
+     * is still reachable.
      */
     MemberRecord markExited() {
         return withMarker(MembershipView.AGENT_STOPPED);
@@ -144,9 +147,10 @@ record MemberRecord(
     }
 
     /**
-     * Returns the record to store in place of {@code replaced}. If {@code replaced} has the same
-     * incarnation and a higher version, the result keeps that version, so that stored versions
-     * never decrease.
+     * Returns the record to store when this record replaces {@code replaced}. This is normally this
+     * record itself. If {@code replaced} has the same incarnation and a higher version, the result
+     * is a copy with that higher version. The stored version therefore never decreases within an
+     * incarnation.
      */
     MemberRecord asReplacementOf(MemberRecord replaced) {
         return replaced.incarnation == incarnation && replaced.version > version
@@ -229,7 +233,9 @@ record MemberRecord(
                 since);
     }
 
-    /** Converts this record to the form that the rest of the agent uses. */
+    /**
+     * Converts this record to a {@code Peer}, which represents a member outside the gossip package.
+     */
     Peer peer() {
         return new Peer(id, name, address, server, rpcPort, state, tags, facts);
     }
@@ -242,8 +248,8 @@ record MemberRecord(
         int status =
                 switch (state) {
                     case STARTING, ALIVE -> Member.ALIVE;
-                    // A leaving member has announced its departure and only has to exit, so it is
-                    // shown as left.
+                    // Show a leaving member as left. It has already announced its departure, and
+                    // its process is about to exit.
                     case LEAVING, LEFT -> Member.LEFT;
                     case FAILED -> Member.FAILED;
                 };

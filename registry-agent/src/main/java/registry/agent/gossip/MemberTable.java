@@ -22,13 +22,14 @@ import org.slf4j.LoggerFactory;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * The in-memory table of all known members by name, including failed and left members until they
- * are reaped. The tables of different nodes converge regardless of the order in which records
- * arrive. Clock skew does not affect which record wins, because {@link #supersedes} does not
- * compare timestamps. This class is thread-safe.
+ * The in-memory table of all known members, by name. Failed and left members stay in the table
+ * until they are reaped. This class is thread-safe.
  *
- * <p>{@link registry.server.leader.SerfHealthReconciler} removes a failed member's node from the
- * catalog after the same timeout that this table uses to reap the member.
+ * <p>The tables of different nodes converge regardless of the order in which records arrive. Clock
+ * skew does not affect which record wins, because {@link #supersedes} does not compare timestamps.
+ *
+ * <p>The timeout for reaping a failed member also applies to the catalog. After that timeout,
+ * {@link registry.server.leader.SerfHealthReconciler} deregisters the member's node.
  */
 final class MemberTable {
     private static final Logger log = LoggerFactory.getLogger(MemberTable.class);
@@ -64,7 +65,10 @@ final class MemberTable {
     @GuardedBy("this")
     private final TreeSet<MemberRecord> departed = new TreeSet<>(EVICTION_ORDER);
 
-    /** The maximum JSON size of each record, by member key. {@link #totalBytes} is their sum. */
+    /**
+     * An upper bound for the JSON size of each record, with the same keys as {@code members}.
+     * {@link #totalBytes} is the sum of these sizes.
+     */
     @GuardedBy("this")
     private final Map<String, Integer> sizes = new HashMap<>();
 
@@ -115,9 +119,9 @@ final class MemberTable {
     }
 
     /**
-     * Stores a record if it supersedes the known one and fits in the table. Rejects the record of a
-     * departed member if its TTL has expired. Otherwise another node's copy of the record could
-     * bring back a reaped member.
+     * Stores a record if it supersedes the stored record and fits in the table. A failed or left
+     * record is rejected if its TTL has expired. This prevents a reaped member from being added
+     * again by a node that still has its record.
      *
      * @return whether the record was stored
      */
@@ -135,10 +139,12 @@ final class MemberTable {
     }
 
     /**
-     * Evicts departed members until {@code update} fits in the table, and returns whether it fits.
-     * Live members are never evicted. If {@code update} describes a departed member, it can
-     * displace only the members that come before it in {@code EVICTION_ORDER}. Full tables on
-     * different nodes therefore end up with the same members.
+     * Evicts failed and left members until {@code update} fits in the table, and returns whether it
+     * fits. Live members are never evicted.
+     *
+     * <p>If {@code update} is itself a failed or left record, only the members that precede it in
+     * {@code EVICTION_ORDER} are evicted. This rule makes nodes with full tables keep the same
+     * members, regardless of the order in which the records arrive.
      */
     @GuardedBy("this")
     private boolean makeRoom(MemberRecord update, int bytes) {
@@ -156,10 +162,12 @@ final class MemberTable {
     }
 
     /**
-     * Returns the live member that {@code update} would displace, if any. A record displaces a
-     * member if it uses that member's name or node ID but differs in its process ID or in another
-     * field that never changes. A restart of the same node at the same address does not count, and
-     * neither does a record with a lower incarnation.
+     * Returns the live member that {@code update} would displace, if any.
+     *
+     * <p>An update displaces a member if it has the member's name or node ID, but differs in a
+     * field that never changes while a process runs, such as the process ID or the address. There
+     * are two exceptions: an update with a lower incarnation, and a live record of the same node
+     * that has restarted at the same address.
      */
     @SuppressWarnings(
             "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
@@ -182,8 +190,8 @@ final class MemberTable {
     }
 
     /**
-     * Returns the stored records that are missing from {@code remoteRecords} or supersede their
-     * counterparts there.
+     * Returns the records in this table that another node needs. A record is needed if {@code
+     * remoteRecords} has no record of that member, or only an older one.
      */
     synchronized List<MemberRecord> newerThan(List<MemberRecord> remoteRecords) {
         Map<String, MemberRecord> known = new HashMap<>();
@@ -259,7 +267,10 @@ final class MemberTable {
         };
     }
 
-    /** Returns a digest of the visible members. Tables that agree have the same digest. */
+    /**
+     * Returns a hash of the member records, with which two nodes can cheaply check whether their
+     * tables are equal. Pruned members and members that are still starting are excluded.
+     */
     synchronized long digest() {
         long sum = 0;
         for (MemberRecord member : visible()) {

@@ -37,9 +37,9 @@ public interface Membership extends MembershipView, AutoCloseable {
     void forceLeave(String node, boolean prune);
 
     /**
-     * Registers a listener that is called once, with the reason, if this node must stop. This
-     * happens if another live member has this node's name or ID. It also happens if no member is
-     * found within {@code retry_max} join attempts of {@code retry_interval} each.
+     * Registers a listener that is called once, with the reason, if this node must stop. There are
+     * two such cases. Another live member may have this node's name or ID, or the join attempts may
+     * be exhausted. The time allowed for joining is {@code retry_max} times {@code retry_interval}.
      */
     void onFatal(Consumer<String> listener);
 

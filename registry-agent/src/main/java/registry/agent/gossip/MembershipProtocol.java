@@ -64,7 +64,7 @@ class MembershipProtocol {
     private static final long TABLE_RESEND_INTERVAL_MILLIS = 5_000;
 
     /**
-     * The maximum number of joining nodes that are sent the full table within {@link
+     * The maximum number of joining nodes to which this node sends its full table in one {@link
      * #TABLE_RESEND_INTERVAL_MILLIS}.
      */
     private static final int MAX_TABLE_RECIPIENTS = 1_024;
@@ -181,8 +181,9 @@ class MembershipProtocol {
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
-            // Comparing tables with a new neighbor also opens a TCP connection. When that
-            // connection closes, this node learns that the neighbor may have exited.
+            // Compare tables with each new neighbor. The comparison also opens a TCP connection to
+            // the neighbor. If the neighbor later exits, the closed connection alerts this node
+            // immediately.
             detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
@@ -281,7 +282,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether a seed refers to a failed member, which {@link #reconnect} already contacts.
+     * Returns whether a seed has the node ID and address of a failed member. Such a seed can be
+     * skipped, because {@link #reconnect} contacts failed members.
      */
     private boolean isReconnected(Seed seed) {
         return failed.stream()
@@ -310,10 +312,12 @@ class MembershipProtocol {
     }
 
     /**
-     * Picks a random failed member and sends it the record that marks it as failed. A member that
-     * was only partitioned can then refute the record. Each call sends with a probability that
-     * depends on the cluster size, so the cluster as a whole contacts each failed member about once
-     * a second.
+     * Tries to reconnect to a random failed member by sending the member its own FAILED record. If
+     * the member is running and was only partitioned, it refutes the record.
+     *
+     * <p>Every node calls this method once a second, but sends with a probability of the number of
+     * failed members divided by the number of live members. The cluster as a whole therefore
+     * contacts each failed member at most about once a second.
      */
     private void reconnect() {
         if (!failed.isEmpty() && node.random.nextInt(liveCount) < failed.size()) {
@@ -408,8 +412,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Clears any suspicion of a process after a message from it has arrived. If the table lists the
-     * process as failed or left, sends it the stored record, so that the process can refute it.
+     * Handles a sign of life from a process, and stops suspecting the process. If the table lists
+     * the process as failed or left, this node sends that record to the process, so that the
+     * process can refute it.
      */
     private void onAlive(UUID process) {
         Suspicion cleared = suspicions.remove(process);
@@ -499,9 +504,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles the record in which a message's sender describes itself. The record is not stored in
-     * two cases: the sender is still starting, or another live process has the sender's name or
-     * node ID. The second case does not apply if the sender is a restart of that process.
+     * Handles the sender's own record in a received message. The record is not stored while the
+     * sender is still starting. It is also not stored if another live process has the sender's name
+     * or node ID, unless the sender has replaced that process in a restart.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -511,10 +516,10 @@ class MembershipProtocol {
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
                 // Another live process, the holder, already has the sender's name or node ID. Send
-                // the holder's record to the sender. If their addresses differ, the sender then
-                // contacts the holder directly. If they share an address, the sender is probably
-                // an earlier process whose message was delayed. If that sender is still running
-                // after all, it refutes the holder's record.
+                // the holder's record to the sender, which reacts in one of two ways. A sender at
+                // a different address contacts the holder to resolve the conflict. A sender at the
+                // same address refutes the record if it is still running. Usually that sender has
+                // exited, and its message was only delayed.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -543,9 +548,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether the stored record contradicts the record that a process sent about itself.
-     * This is the case if the stored record is live, belongs to the same process, differs from the
-     * sent record, and is not older. The sender must see the stored record in order to refute it.
+     * Returns whether this node has stored a live record of a process that contradicts what the
+     * process says about itself. A stored record contradicts the sent record if the two differ and
+     * the sent record does not supersede it. The caller then sends the stored record to the
+     * process, so that the process can refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
         return stored.isLive()
@@ -600,10 +606,12 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles a member record received through gossip. A report that a live member has failed or
-     * left is not applied immediately: the member becomes a suspect and has time to refute the
-     * report. Only servers and the member's neighbors probe it, because a busy member could not
-     * respond to hundreds of nodes.
+     * Handles a member record that was received through gossip. A report that a live member has
+     * failed or left is not applied immediately. Instead, the member becomes a suspect and has time
+     * to refute the report.
+     *
+     * <p>Only servers and the suspect's neighbors probe the suspect, because a busy member could
+     * not respond to probes from hundreds of nodes. All other nodes wait for a refutation.
      */
     private void onUpdate(MemberRecord update, UUID from) {
         if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {
@@ -645,8 +653,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Finds the outdated failure reports in {@code records}, and returns the stored live records
-     * that refute them. This node's own record is excluded.
+     * Returns the stored records that refute the outdated failure reports in {@code records}. A
+     * report is outdated if this node has a newer record in which the member is live. This node's
+     * own record is never returned.
      */
     private List<MemberRecord> refutations(List<MemberRecord> records) {
         return records.stream()
@@ -671,8 +680,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Discards pending suspicions and delays new ones. Called after this node was stalled or
-     * considered failed, because it may have missed refutations during that time.
+     * Discards the pending failure reports, and gives members more time to refute new ones. This
+     * method is called after this node was stalled or was reported as failed. The node may have
+     * missed refutations in the meantime and needs time to catch up.
      */
     private void resetSuspicions() {
         suspicions.clear();
@@ -682,7 +692,8 @@ class MembershipProtocol {
     /**
      * Merges a record into the member table, unless it is outdated.
      *
-     * @param from the process that sent the record, or null if the change originates from this node
+     * @param from the process that sent the record, or null if this node created the record or has
+     *     delayed applying it
      * @param shouldGossip whether to forward the record to the neighbors
      */
     private void apply(MemberRecord update, @Nullable UUID from, boolean shouldGossip) {
@@ -726,9 +737,9 @@ class MembershipProtocol {
             if (update.replaces(earlier)) {
                 confirm(
                         earlier.process(),
-                        true); // This call matters only if the earlier process had a different
-                               // name. Otherwise the merge has
-                // already overwritten its record.
+                        true); // This matters only if the restart changed the node's name.
+                               // Otherwise the merge has already
+                // replaced the earlier record.
             }
         }
     }
@@ -752,8 +763,9 @@ class MembershipProtocol {
                 resetSuspicions();
             }
         } else {
-            // The sender may not know yet that the other process has exited, so contact that
-            // process directly.
+            // The record may be stale, because the process that it describes may have exited
+            // without the sender noticing. Contact that process to find out whether it is still
+            // running.
             dissemination.requestTable(update);
             MemberRecord older = node.olderRival;
             boolean hasYielded = older != null && older.process().equals(update.process());

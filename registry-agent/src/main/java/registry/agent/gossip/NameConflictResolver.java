@@ -20,14 +20,15 @@ final class NameConflictResolver {
     private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * How long a conflict stays active after the last report or claim (see the class comment for
-     * both terms). During a conflict, a new report or claim arrives about every 500 ms.
+     * How long a conflict remains active after the last evidence of it has arrived. While a
+     * conflict exists, a new report or claim arrives about every 500 ms.
      */
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
     /**
-     * How long claims must continue before this node gives up. This exceeds the time needed to
-     * detect that a silent process has failed.
+     * How long an older process must keep claiming this node's name or ID before this node stops.
+     * It also limits how long conflict reports can delay startup. The timeout is longer than the
+     * time that the failure detector needs to mark a silent process as failed.
      */
     private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
 
@@ -50,8 +51,8 @@ final class NameConflictResolver {
     private boolean accepted;
 
     /**
-     * The start time and the latest time of an ongoing series of conflict reports or claims. A gap
-     * of more than {@link #QUIET_PERIOD_MILLIS} starts a new series.
+     * An ongoing series of conflict reports or claims, described by the times of its first and its
+     * most recent message. A gap of more than {@link #QUIET_PERIOD_MILLIS} starts a new series.
      */
     private static final class Dispute {
         static final long NEVER = Long.MIN_VALUE / 2;
@@ -75,15 +76,20 @@ final class NameConflictResolver {
         }
     }
 
-    /** Records that another member has sent member records to this node. */
+    /**
+     * Records that this node has received member records from the cluster. Startup waits for these
+     * records, because they would reveal a name conflict.
+     */
     synchronized void onMembersReceived() {
         receivedMembers = true;
     }
 
     /**
-     * Records that this node currently has neighbors. Also marks this node as accepted by the
-     * cluster if no claim is active and more than 10.5 seconds have passed since {@code
-     * metOthersAt}. A name conflict does not stop an accepted node.
+     * Records that this node currently has neighbors, and marks the node as accepted by the cluster
+     * if it has been a member for long enough. A name conflict does not stop an accepted node.
+     *
+     * <p>The node is accepted if no claim is active and {@code metOthersAt} is older than the
+     * conflict timeout plus the quiet period (10.5 seconds).
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {
@@ -113,9 +119,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records another member's report that a different process has this node's name or ID. Startup
-     * is delayed until the reports stop, the other process's address refuses a connection, or
-     * {@link #CONFLICT_TIMEOUT_MILLIS} has passed.
+     * Records that another member has reported a different process with this node's name or ID.
+     * Reports delay startup for at most {@link #CONFLICT_TIMEOUT_MILLIS}. The delay ends earlier if
+     * the reports stop or if a connection to the other process is refused.
      */
     synchronized void onConflictReported(long now) {
         reports.add(now);
@@ -123,16 +129,18 @@ final class NameConflictResolver {
     }
 
     /**
-     * Discards the reports, because no process is listening at the address of the reported holder.
+     * Discards the conflict reports after a connection to the conflicting process was refused. The
+     * refusal shows that the process has exited and no longer uses this node's name or ID.
      */
     synchronized void onHolderDown() {
         reports.last = Dispute.NEVER;
     }
 
     /**
-     * Records a claim to this node's name or ID by an older process at another address.
+     * Records that an older process at another address has claimed this node's name or ID.
      *
-     * @return whether this node must give up
+     * @return whether this node must stop, because the claims have continued for too long and the
+     *     cluster has not accepted this node
      */
     synchronized boolean onClaim(long now) {
         claims.add(now);
@@ -141,12 +149,12 @@ final class NameConflictResolver {
     }
 
     /**
-     * Returns whether startup may continue. Startup waits for as long as an older process keeps
-     * claiming this node's name or ID. It also waits while other members report such a conflict,
-     * but for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
+     * Returns whether startup may continue. Returns false while an older process keeps claiming
+     * this node's name or ID. Also returns false while other members keep reporting such a
+     * conflict, but reports delay startup for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
      *
-     * @param expectsOthers whether other members may exist. If true, startup waits up to one second
-     *     for their records.
+     * @param expectsOthers whether other members may exist. If true, startup also waits up to one
+     *     second to receive their member records.
      * @param since the time at which this node started to wait
      */
     synchronized boolean canProceed(long now, boolean expectsOthers, long since) {

@@ -39,14 +39,15 @@ sealed interface ProtocolAction {
     record JoinResponse(String joinAddress, MemberRecord responder) implements ForAgent {}
 
     /**
-     * A notification that a node of another datacenter tried to join this node or responded at a
-     * join address.
+     * A notification that this node has exchanged a join request with a node of another datacenter.
+     * Either node may have sent the request.
      */
     record WrongDatacenter(MemberRecord member) implements ForAgent {}
 
     /**
-     * A notification that a server has received this node's first announcement, or that no server
-     * is known.
+     * A notification that startup can stop waiting for this node's first announcement to be
+     * acknowledged. Either a server has acknowledged the announcement, or this node knows no other
+     * live server.
      */
     record Announced() implements ForAgent {}
 

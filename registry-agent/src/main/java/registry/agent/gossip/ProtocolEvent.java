@@ -46,7 +46,8 @@ sealed interface ProtocolEvent {
     record Leave() implements ProtocolEvent {}
 
     /**
-     * An operator's request to mark a member that is not alive as left.
+     * An operator's request to mark a member as left. The request has no effect if the member is
+     * alive.
      *
      * @param prune whether to remove the member from the member list as well
      */

@@ -27,10 +27,12 @@ import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 
 /**
- * The addresses at which other members may be found. They come from the configuration, from {@code
- * join} requests, and from a file in the data directory that stores the last known members. Host
- * names are resolved again for every attempt. The file also stores the last incarnation, so that
- * the next one is greater even if the clock has moved backward.
+ * The source of seeds, which are the addresses at which other members may be found. Seeds come from
+ * the configuration, from {@code join} requests, and from the member file in the data directory.
+ * Host names are resolved again for every join attempt.
+ *
+ * <p>The member file stores the last known members and the initial incarnation of the last process.
+ * The next process uses a higher incarnation, even if the clock has moved backward.
  *
  * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
  */
@@ -63,11 +65,12 @@ final class RetryJoin {
     /**
      * Loads the member file and chooses the incarnation of this process.
      *
-     * @param resolver {@link InetAddress#getAllByName}, except in tests
+     * @param resolver the DNS resolver, which is {@link InetAddress#getAllByName} except in tests
      * @param names the join addresses, as {@code host}, {@code host:port} or {@code [v6]:port}
      * @param port the port for addresses that do not specify one
      * @param file the member file, or null to store nothing
-     * @param isSelf a test for this node's addresses, which are never contacted
+     * @param isSelf a predicate that is true for this node's own addresses, which are not used as
+     *     seeds
      */
     RetryJoin(
             Resolver resolver,
@@ -187,10 +190,11 @@ final class RetryJoin {
     }
 
     /**
-     * Replaces the remembered members in memory. Their addresses allow a cluster to form again
-     * after all its agents have restarted. Does not block.
+     * Replaces the list of last known members in memory, without blocking. The list lets the agents
+     * find each other again after all of them have restarted.
      *
-     * @return whether the members have changed. If so, the caller must call {@link #write}.
+     * @return whether the list has changed, in which case the caller must save it with {@link
+     *     #write}
      */
     boolean remember(Collection<MemberRecord> members) {
         Map<String, String> next = new TreeMap<>();
@@ -204,7 +208,10 @@ final class RetryJoin {
         return hasChanged;
     }
 
-    /** Writes the incarnation and the remembered members to disk. Blocks. */
+    /**
+     * Saves the incarnation and the last known members to the member file, and blocks until the
+     * write has finished. A failure is logged. Does nothing if there is no member file.
+     */
     void write() {
         if (file == null) {
             return;

@@ -32,7 +32,10 @@ final class BodyReader {
      */
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
-    /** The size up to which a body does not count toward the client's quota. */
+    /**
+     * The size up to which a body does not count toward the client's quota. It is compared with the
+     * estimated size of the body after decoding.
+     */
     private static final int SMALL_BODY_BYTES = 4 << 10;
 
     private static final int TXN_GROWTH_FACTOR = 16;
@@ -176,8 +179,9 @@ final class BodyReader {
     }
 
     /**
-     * Estimates the size of a body after decoding. A short transaction body can grow many times
-     * larger, because its operations are filled in with default values and serialized again.
+     * Estimates the size of a body after decoding. Only a transaction is assumed to grow. The agent
+     * fills in the omitted fields of each operation and serializes the transaction again, which can
+     * make a short body many times larger.
      */
     private static long decodedSize(Route route, long bytes) {
         return route.is(RouteFlag.TXN_BODY)

@@ -22,8 +22,8 @@ import org.eclipse.jetty.util.Callback;
  */
 final class DisconnectWatch implements Callback {
     /**
-     * The sentinel exception that is passed to Jetty to cancel the read interest. It does not
-     * indicate a disconnect.
+     * The exception with which {@code stop} cancels the pending read callback. Jetty cancels a
+     * callback by failing it, so this instance distinguishes a cancellation from a real disconnect.
      */
     private static final Throwable RESPONSE_COMPLETED =
             new Throwable("response completed", null, false, false) {
@@ -93,7 +93,10 @@ final class DisconnectWatch implements Callback {
         }
     }
 
-    /** Cancels the read interest. Called just before the connection reads its next request. */
+    /**
+     * Stops watching the socket, so that Jetty can register its own read callback. Called just
+     * before the connection reads its next request.
+     */
     synchronized void stop() {
         if (done) {
             return;

@@ -65,7 +65,10 @@ final class Dispatcher {
         return Objects.requireNonNull(invoke(routed, routed.route().handler()::handle));
     }
 
-    /** The blocking or the non-blocking method of a route handler. */
+    /**
+     * A reference to one of a route handler's two methods: {@code handle}, which may block, or
+     * {@code tryHandle}, which must not.
+     */
     @FunctionalInterface
     private interface Call {
         @Nullable ApiResponse dispatch(ApiRequest request) throws IOException, InterruptedException;
@@ -84,7 +87,7 @@ final class Dispatcher {
         } catch (ApiException e) {
             response = ApiResponse.of(e);
         } catch (InterruptedException e) {
-            // The client has disconnected, or the agent is shutting down.
+            // The thread is interrupted when the client disconnects or the agent shuts down.
             Thread.currentThread().interrupt();
             response = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {

@@ -21,8 +21,9 @@ final class Gzip {
     static final int LEVEL = Deflater.BEST_SPEED;
 
     /**
-     * The most recently compressed bodies. One change can wake many blocking queries that return
-     * the same body.
+     * A cache of the most recently compressed bodies. A single change can wake many blocking
+     * queries that all return the same body, and the cache avoids compressing that body for each of
+     * them.
      */
     private volatile List<Zipped> recent = List.of();
 

@@ -50,15 +50,15 @@ import registry.rpc.ServerClient;
 public final class HttpApi implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
 
-    /** How long {@link #close} waits for streaming responses to finish. */
+    /** How long {@link #close} waits for streaming responses to end after it has canceled them. */
     private static final Duration STREAM_CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
     private static final int MIN_THREADS = 4;
     private static final int MAX_THREADS = 32;
 
     static {
-        // Set this value explicitly. To detect it, Jetty would start the JVM's MBean server, and
-        // that accounts for 8% of the startup CPU time.
+        // Without this property, Jetty would start the JVM's MBean server to compute the value.
+        // Starting the MBean server accounts for 8% of the agent's CPU time at startup.
         System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
     }
 
@@ -141,7 +141,7 @@ public final class HttpApi implements AutoCloseable {
         return openStreams.size();
     }
 
-    /** Returns the port of the first plain HTTP listener, or -1 if there is none. */
+    /** Returns the port of the first TCP listener for plain HTTP, or -1 if there is none. */
     public int port() {
         return listeners.port();
     }

@@ -29,24 +29,25 @@ import registry.rpc.Header;
 
 /**
  * The Javalin application that calls the handlers of {@linkplain Route#isOrdinary ordinary} routes
- * and writes their responses. Ordinary routes are all routes except reads, blocking routes and
- * frequently called routes.
+ * and writes their responses. A route is ordinary unless it reads the replicated state, supports
+ * blocking queries or is called very frequently.
  *
- * <p>Javalin and the servlet layer are started lazily on the first such request. This shortens
- * startup, and many agents never need them.
+ * <p>Javalin and the servlet layer are started lazily, on the first request for an ordinary route.
+ * This shortens startup, and many agents never need them.
  */
 final class JavalinRoutes extends ContainerLifeCycle {
     private static final String CALL_ATTRIBUTE = "registry.call";
 
     /**
-     * The value of the {@link #CALL_ATTRIBUTE}: the route's handler and the underlying Jetty
-     * response.
+     * The objects that {@code serve} passes to the Javalin handler in the request attribute {@link
+     * #CALL_ATTRIBUTE}: the route's handler and the underlying Jetty response.
      */
     private record Call(Supplier<ApiResponse> handler, AbortableResponse response) {}
 
     /**
-     * A response whose writes fail once it has been aborted. Javalin would otherwise complete a
-     * truncated response normally.
+     * A response wrapper that fails all writes after the response has been aborted. Without it,
+     * Javalin would end the response normally, and the client could not detect that the body is
+     * truncated.
      */
     private static final class AbortableResponse extends Response.Wrapper {
         private volatile @Nullable Exception abortCause;
@@ -171,7 +172,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
                 write(context, ApiResponse.of(Exchange.toApiException(cause)));
             }
         } catch (IOException e) {
-            // The client has disconnected.
+            // The error response cannot be sent, because the client has disconnected.
         }
     }
 }

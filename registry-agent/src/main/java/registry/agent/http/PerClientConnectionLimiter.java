@@ -58,7 +58,8 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     @Override
     public void onOpened(Connection connection) {
         InetAddress client = addressOf(connection.getEndPoint().getRemoteSocketAddress());
-        // With TLS, Jetty creates two connection objects per socket. Count only the inner one.
+        // With TLS, Jetty creates an SslConnection and an HTTP connection for the same socket.
+        // Count only the HTTP connection.
         if (client == null || connection instanceof SslConnection) {
             return;
         }
@@ -108,14 +109,15 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     }
 
     /**
-     * Counts an HTTP/2 request as a connection, because each stream uses as many resources as an
-     * HTTP/1.1 connection.
+     * Counts an HTTP/2 request toward the client's connection limit until the request completes. An
+     * HTTP/2 request uses as many resources as an HTTP/1.1 connection.
      *
      * @return whether the request exceeds the limit
      */
     private boolean addRequest(Request request, InetAddress client) {
         Request.addCompletionListener(request, failure -> release(client));
-        // Allow one extra for the HTTP/2 connection itself.
+        // The count also includes the HTTP/2 connection that carries the requests, so add one to
+        // the limit.
         return counts.merge(client, 1, Integer::sum) > limit + 1 && limit > 0;
     }
 

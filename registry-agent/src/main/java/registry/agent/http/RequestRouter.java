@@ -108,7 +108,8 @@ final class RequestRouter {
         if (hostError == null) {
             return route(info, path);
         }
-        // A DNS rebinding attacker does not know a token, so a valid token exempts the request.
+        // The Host header is not allowed. Accept the request anyway if it has a valid ACL token,
+        // because an attacker who uses DNS rebinding does not know any token.
         var rejected = new Immediate(ApiResponse.text(403, hostError));
         String secret = tokens.isEnabled() ? sentToken(info) : "";
         return secret.isEmpty()

@@ -14,9 +14,9 @@ import registry.api.json.GoDuration;
 import registry.rpc.ApiResponse;
 
 /**
- * The entry point of the middleware chain. It rejects a request based on its headers, or starts an
- * {@link Exchange}. It runs on a selector thread that serves many connections, so it must not
- * block.
+ * The entry point of the middleware chain. For each request, this handler either responds directly
+ * with an error or a redirect, or starts an {@link Exchange}. It must not block, because it runs on
+ * a selector thread that serves many connections.
  */
 final class RootHandler extends Handler.Abstract {
     private static final Logger LOG = LoggerFactory.getLogger(RootHandler.class);

@@ -14,7 +14,10 @@ sealed interface RouteMatch {
     /** A result that depends on a blocking lookup, such as resolving the request's token. */
     record Deferred(Supplier<RouteMatch> lookup) implements RouteMatch {}
 
-    /** A request that matched a route. Its body has not been read yet. */
+    /**
+     * A request together with the route that it matched. The router creates it before the request
+     * body is read.
+     */
     record Routed(Route route, ApiRequest request) implements RouteMatch {
         /**
          * Returns the key for per-client quotas: the IP address, or an empty string if there is

@@ -99,8 +99,8 @@ final class CatalogSync implements AutoCloseable {
     private static final int MAX_CONCURRENT_PUSHES = 16;
 
     /**
-     * The maximum number of consecutive pushes of a group that keeps changing. Stopping is safe
-     * because each change schedules another push.
+     * The maximum number of times that one call to {@code push} sends a group that keeps changing.
+     * No change is lost at this limit, because every change schedules another push.
      */
     private static final int MAX_PUSH_ROUNDS = 4;
 
@@ -123,8 +123,9 @@ final class CatalogSync implements AutoCloseable {
     private final StripedLocks pushLocks = new StripedLocks();
 
     /**
-     * The state that the servers last acknowledged, by group. Before the first full sync, only
-     * groups that were registered or removed since startup have an entry.
+     * The state of each group as the servers last acknowledged it. Until the first full sync, the
+     * map contains only the groups in which a service or check has been registered or deregistered
+     * since startup.
      */
     private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
@@ -192,9 +193,9 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Marks the given services and checks as out of sync, so that the next push of their group
-     * sends them even if they appear unchanged. Another client may have just modified them in the
-     * catalog.
+     * Marks the given services and checks as out of sync. The next push of their group then sends
+     * them even if they equal the last acknowledged state. This is necessary because another client
+     * may have changed them in the catalog since they were acknowledged.
      */
     void invalidate(Map<String, SyncEntry> touched) {
         touched.forEach(
@@ -207,7 +208,8 @@ final class CatalogSync implements AutoCloseable {
      */
     void syncNow(String group) {
         try {
-            // Do not use the token of the HTTP request that made the change.
+            // This method runs on the thread of an HTTP request. Clear that request's token, so
+            // that the push uses the same tokens as a push from the background thread.
             TokenContext.as(
                     "",
                     () -> {
@@ -297,9 +299,9 @@ final class CatalogSync implements AutoCloseable {
     record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
 
     /**
-     * Starts a full sync and returns the groups that may differ from the catalog. If this node's
-     * catalog entries exceed the response size limit, the comparison is skipped and all known
-     * groups are returned. Local changes are then still pushed.
+     * Starts a full sync by reading the catalog, and returns the groups to push. The read fails if
+     * this node's catalog entries exceed the response size limit. In that case, this method returns
+     * all known groups, so that local changes are still pushed.
      */
     private Collection<String> beginFullSync() throws InterruptedException {
         try {
@@ -347,8 +349,9 @@ final class CatalogSync implements AutoCloseable {
             recordCatalogState(group, before.get(group), remote.get(group));
         }
         if (view.node() == null) {
-            // Poll instead of watching. The index of an unknown node changes whenever any node
-            // registers, and many nodes may register at the same time.
+            // The node is not in the catalog, so poll instead of starting watches. A blocking
+            // query for an unknown node returns whenever any node registers, which happens often
+            // when many nodes start at the same time.
             nextFullSyncNanos = System.nanoTime() + RETRY_DELAY.toNanos();
             log.debug("node not found in catalog, will retry anti-entropy sync");
             return groups;
@@ -373,9 +376,9 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Records the catalog's entry as the acknowledged state of a group. Does nothing if the group
-     * was pushed or invalidated after the full sync began. In that case the entry that was read may
-     * already be stale.
+     * Records the state that a full sync has read from the catalog as the acknowledged state of a
+     * group. Does nothing if the group was pushed or invalidated after the full sync began, because
+     * the state that was read may then be stale.
      */
     private void recordCatalogState(
             String group, @Nullable SyncEntry before, @Nullable SyncEntry remote) {
@@ -415,8 +418,8 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Blocks until the query returns and the debounce delay has passed. If the query fails, returns
-     * after a random delay.
+     * Runs a blocking query on this node's catalog entries, and then waits for the debounce delay.
+     * If the query fails, waits for a random delay instead.
      */
     private void awaitChange(RpcRoute route, long index) throws InterruptedException {
         try {
@@ -466,8 +469,8 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Returns whether the remaining groups are skipped after a failure. An internal error does not
-     * stop the pushes, because it may be specific to one group.
+     * Returns whether a failed push should cause the remaining groups to be skipped. This is true
+     * for all errors except an internal server error, which may affect only one group.
      */
     private static boolean stopsPushes(@Nullable ApiException failure) {
         return failure != null && failure.kind() != ApiException.Kind.INTERNAL;
@@ -591,14 +594,14 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Sends one registration request.
+     * Registers a service, checks or this node's data in the catalog.
      *
-     * <p>A service token may lack write permission on the node. Changed node data is therefore sent
-     * first, in a separate request with the agent's token. If that request is denied, the service
-     * is still registered. This works because a service only needs its node to exist, and the
-     * leader registers a node for every gossip member.
+     * <p>A service's token may lack write permission on the node. If the node's data has changed,
+     * this method therefore sends it first, in a separate request with the agent's token. The
+     * service is registered even if that request is denied. Registering a service requires only
+     * that its node exists, and the leader registers a node for every gossip member.
      *
-     * @param secret the ACL token, or empty for the agent's token
+     * @param secret the ACL token, or an empty string to use the agent's token
      */
     private void sendRegistration(
             String secret, @Nullable NodeService service, List<HealthCheck> checks) {

@@ -34,8 +34,8 @@ final class CheckIds {
     }
 
     /**
-     * Returns a standalone check with defaults applied: the ID defaults to the name, and the name
-     * to the ID.
+     * Returns a copy of a standalone check that has both an ID and a name. If one of them is
+     * missing, it is set to the other.
      */
     static CheckDefinition withDefaults(CheckDefinition check) {
         String id = check.id().isEmpty() ? check.name() : check.id();
@@ -44,8 +44,9 @@ final class CheckIds {
     }
 
     /**
-     * Returns {@code ID@SERVICE}, or {@code ID@node} for a node-level check. This ID is used if a
-     * check of another service already has the original ID.
+     * Returns the ID under which a check is registered if another service or the node already has a
+     * check with the same ID. The result is {@code ID@SERVICE}, or {@code ID@node} for a node-level
+     * check.
      */
     static String qualifiedId(CheckDefinition check) {
         return check.id() + ownerSuffix(check);

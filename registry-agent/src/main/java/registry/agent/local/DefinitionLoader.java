@@ -199,9 +199,11 @@ record DefinitionLoader(
     }
 
     /**
-     * Validates a check before registration. The {@link FieldLimits} are enforced here only for API
-     * registrations. An oversized definition from a file is rejected later by the servers, so it
-     * does not affect the agent's other services.
+     * Validates a check before registration.
+     *
+     * <p>The {@link FieldLimits} are enforced only for API registrations. Enforcing them for a
+     * configuration file would make the whole configuration fail to load. Instead, the servers
+     * later reject only the oversized definition, and the agent's other services are not affected.
      *
      * @throws ApiException REFUSED for a script check that is not allowed from this source;
      *     BAD_REQUEST if a limit is exceeded

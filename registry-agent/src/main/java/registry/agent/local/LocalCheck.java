@@ -78,7 +78,10 @@ final class LocalCheck {
         criticalSinceNanos = old.criticalSinceNanos;
     }
 
-    /** Records the running job. Returns false if the check has been removed in the meantime. */
+    /**
+     * Stores the job that runs this check. Returns false if the check was removed while the job was
+     * starting. The caller must then stop the job.
+     */
     boolean start(CheckScheduler.Job running) {
         job = running;
         ttl = running instanceof TtlCheck ttlCheck ? ttlCheck : null;
@@ -86,9 +89,9 @@ final class LocalCheck {
     }
 
     /**
-     * Cancels the deferred sync of the check's output.
+     * Cancels the timer for a deferred output sync, and returns the job that runs this check.
      *
-     * @return the running job, which the caller must stop, or null if there is none
+     * @return the job, which the caller must stop, or null if the check has no job
      */
     CheckScheduler.@Nullable Job stop() {
         if (deferredSync != null) {
@@ -103,12 +106,12 @@ final class LocalCheck {
     }
 
     /**
-     * The changes caused by a check result.
+     * The changes that a new result has made to a check.
      *
      * @param before the previous status
      * @param first whether this is the check's first result
-     * @param rowIsOld whether the stored TTL deadline must be refreshed even if nothing else
-     *     changed
+     * @param rowIsOld whether the TTL deadline in the database is so outdated that the result must
+     *     be written even if its status and output are unchanged
      */
     record Update(
             String before,
@@ -123,8 +126,10 @@ final class LocalCheck {
     }
 
     /**
-     * Returns whether the catalog shows a warning or critical status that is newer than the result
-     * restored from disk.
+     * Returns whether the catalog has a failure of this check that was not written to disk before
+     * the agent restarted. This is the case if the check changed to warning or critical in the
+     * catalog after the time of the restored result. Returns false if the check is already critical
+     * or has produced a new result since startup.
      */
     boolean missedFailure(HealthCheck inCatalog) {
         Instant since = inCatalog.since();
@@ -138,10 +143,12 @@ final class LocalCheck {
     }
 
     /**
-     * Applies a check result. The result is ignored if the check has been removed. A TTL expiration
-     * is also ignored if an update has reset the TTL in the meantime.
+     * Applies a new result to this check. The result is ignored if the check has been removed. A
+     * result that reports an expired TTL is also ignored if a client has updated the check since
+     * the TTL expired.
      *
-     * @param isTtlUpdate whether the result resets the TTL
+     * @param isTtlUpdate true if the result resets the TTL; false if it reports an expired TTL or
+     *     belongs to a check without a TTL
      * @return the changes, or null if the result was ignored
      */
     @Nullable Update updateStatus(
@@ -200,7 +207,10 @@ final class LocalCheck {
                 view.status(), view.output(), resultMillis, storedDeadlineMillis);
     }
 
-    /** Returns whether the stored TTL deadline lags by more than {@link #deadlineSlack}. */
+    /**
+     * Returns whether the TTL deadline in the database is earlier than the current deadline by more
+     * than {@link #deadlineSlack}.
+     */
     private boolean isStoredDeadlineStale() {
         Duration ttlDuration = definition.ttl();
         return ttl != null
@@ -210,8 +220,8 @@ final class LocalCheck {
     }
 
     /**
-     * Returns how far the stored deadline of a TTL check may lag behind the real one, in
-     * milliseconds.
+     * Returns how many milliseconds the TTL deadline in the database may be earlier than the
+     * current deadline. This tolerance avoids a database write for every TTL update.
      */
     static long deadlineSlack(Duration ttl) {
         return Math.max(1_000, ttl.toMillis() / 4);

@@ -22,12 +22,13 @@ import registry.rpc.ServerClient;
 import registry.rpc.acl.Permission;
 
 /**
- * Applies definition changes, runs this node's checks, and passes their results to the tables, the
- * database, the alias checks and the catalog. Thread-safe.
+ * The component that runs this node's checks and applies changes to service and check definitions.
+ * For each check result, it updates the in-memory tables and the database, re-evaluates the alias
+ * checks, and schedules a sync to the catalog. This class is thread-safe.
  *
  * <p>No method waits for the disk, so results reach the servers even while the disk hangs. Database
- * writes are submitted under the lock of {@link LocalTables}, which keeps them in the same order as
- * the changes in memory.
+ * writes are submitted under the lock of {@link LocalTables}, so they are written in the same order
+ * as the changes in memory.
  */
 final class LocalChecks implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalChecks.class);
@@ -87,16 +88,16 @@ final class LocalChecks implements AutoCloseable {
         discardOutput = discard;
     }
 
-    // Definition changes
-
     /**
-     * Updates the tables, submits the change to the database, stops the removed checks and starts
-     * the new ones.
+     * Applies a change to the service and check definitions. This updates the tables, queues the
+     * database write, stops the removed checks and starts the new ones.
      *
-     * @param change called under the {@link LocalTables} lock; returns null if there is nothing to
-     *     change
-     * @param serviceRows adds the rows of the changed service, if any
-     * @return the argument for {@link LocalStore#sync}, or null if nothing was changed
+     * @param change modifies the tables. It is called under the {@link LocalTables} lock, and
+     *     returns null if there is nothing to change.
+     * @param serviceRows adds the database write for the changed service; does nothing if only a
+     *     check changes
+     * @return the pending write, which can be passed to {@link LocalStore#sync}, or null if nothing
+     *     was changed
      */
     @Nullable CompletionStage<Long> change(
             Supplier<LocalTables.@Nullable ChangeSet> change,
@@ -110,8 +111,8 @@ final class LocalChecks implements AutoCloseable {
             if (changeSet == null) {
                 return null;
             }
-            // Invalidate under the lock. Otherwise anti-entropy could push the change first, and
-            // it would be sent twice.
+            // Mark the entries as out of sync before releasing the lock. Otherwise anti-entropy
+            // could push the change before they are marked, and would then push it a second time.
             catalogSync.invalidate(changeSet.touched());
             addCheckRows(changeSet, changes);
             submitted = changes.submit();
@@ -155,7 +156,8 @@ final class LocalChecks implements AutoCloseable {
                     check.id());
         }
         if (check.definition.type().isEmpty() || check.isLocalAlias(node)) {
-            // Maintenance checks and local aliases have no job to run.
+            // A maintenance check never changes, and a local alias check is evaluated by
+            // updateAliases(). Neither needs a job.
             return;
         }
         CheckScheduler.Job job;
@@ -180,9 +182,9 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Runs a re-registered check immediately or, for a TTL check, resets the TTL. The check keeps
-     * its last result, but that result may be outdated because services often re-register after a
-     * restart.
+     * Handles a check that was registered again with an unchanged definition. A TTL check has its
+     * TTL reset, and any other check runs immediately. Services often register again after they
+     * restart, so the check's last result may be outdated.
      */
     private void restart(LocalCheck check) {
         CheckScheduler.Job job = localTables.withLock(() -> check.job);
@@ -199,8 +201,6 @@ final class LocalChecks implements AutoCloseable {
             job.stop();
         }
     }
-
-    // Check results
 
     /** Marks a TTL check as critical after its TTL has expired. Called on the timer thread. */
     private void expire(LocalCheck check) {
@@ -223,9 +223,10 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Restores check failures that reached the catalog before the last restart but were not written
-     * to disk. This can happen after a power failure or with a hung disk. Without this step,
-     * anti-entropy would overwrite those failures with the older stored results.
+     * Copies check failures from the catalog if they are missing from the local database. A failure
+     * can reach the catalog but not the disk if the disk hangs or the host loses power. Without
+     * this step, anti-entropy would overwrite the failure after the restart with the older result
+     * from the disk.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
         for (HealthCheck catalogCheck : inCatalog) {
@@ -299,8 +300,9 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Schedules the sync of an output change. The first output is not deferred, because the catalog
-     * does not yet show why the check is failing.
+     * Schedules a catalog sync for a result that changed only the check's output. The sync is
+     * normally deferred. The check's first result is synced immediately, because until then the
+     * catalog has no output that explains the check's status.
      */
     private void scheduleOutputSync(LocalCheck check, boolean first) {
         Duration interval = config.updateInterval();

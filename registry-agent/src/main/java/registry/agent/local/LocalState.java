@@ -116,8 +116,9 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Applies ACLs to the output of alias checks registered through the API. Call before {@link
-     * #start}.
+     * Sets the ACL check for alias checks that were registered through the API. Such an alias shows
+     * the output of the aliased check only if its token may read that check. Call this method
+     * before {@link #start}.
      */
     public void restrictAliases(AliasPermissions permissions) {
         localChecks.restrictAliases(permissions);
@@ -352,8 +353,9 @@ public final class LocalState implements AutoCloseable {
             return false;
         }
         if (!config.node().server()) {
-            // Run the fsync in parallel with the RPC. On a server, the fsync of the Raft log also
-            // covers this write.
+            // On a client agent, start the fsync now, so that it runs in parallel with the push to
+            // the catalog. A server does not need this, because the push causes an fsync of the
+            // Raft log, which also covers this write.
             CompletableFuture.runAsync(() -> store.sync(submitted), Thread::startVirtualThread);
         }
         catalogSync.syncNow(LocalTables.group(serviceId));
@@ -362,9 +364,11 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit. If
-     * the result changed, blocks for up to 500 ms while it is written to the database. If a leader
-     * is known, also blocks while a status change is pushed to the catalog.
+     * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit.
+     *
+     * <p>If the status has changed and a leader is known, this method blocks until it has attempted
+     * to push the change to the catalog. If the status or the output has changed, it also waits up
+     * to 500 ms for the database write.
      *
      * @param status {@code passing}, {@code warning} or {@code critical}
      * @throws ApiException REFUSED if there is no TTL check with this ID
@@ -384,8 +388,9 @@ public final class LocalState implements AutoCloseable {
             }
         }
         if (anyChanged) {
-            // An acknowledged update should survive kill -9, but a hung disk must not block the
-            // application's next update.
+            // Wait for the write, so that an acknowledged update survives if the process is
+            // killed. The wait is limited, because a hung disk must not delay the application's
+            // next update.
             store.flushUnlessStalled();
         }
     }

@@ -53,7 +53,11 @@ public final class LocalStore implements WatchStore {
             List.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
 
     /**
-     * The last result of a check. Times are in epoch milliseconds. Only TTL checks have a deadline.
+     * The last result of a check.
+     *
+     * @param timeMillis the time of the result, in epoch milliseconds
+     * @param deadlineMillis the time at which the TTL expires, in epoch milliseconds; 0 if the
+     *     check is not a TTL check
      */
     record Result(String status, String output, long timeMillis, long deadlineMillis) {
         private static final int HEADER_BYTES = 17;
@@ -85,10 +89,11 @@ public final class LocalStore implements WatchStore {
     }
 
     /**
-     * The stored services, checks and results.
+     * The services, checks and check results that were read from the database.
      *
-     * @param results by lower-case check ID
-     * @param resultsLost whether the database was repaired since the last start
+     * @param results the last result of each check, by lowercase check ID
+     * @param resultsLost whether the check results were lost because a damaged database was
+     *     replaced
      */
     record Stored(
             List<ServiceDefinition> services,
@@ -133,8 +138,8 @@ public final class LocalStore implements WatchStore {
     }
 
     /**
-     * Records that this database replaces a damaged one whose check results are lost. The marker is
-     * durable when this method returns.
+     * Records that the check results were lost because this database replaces a damaged one. Blocks
+     * until the record is durable.
      */
     public void markResultsLost() {
         store.put(NodeStore.LOCAL, utf8(RESULTS_LOST), ByteArrays.NONE, true);

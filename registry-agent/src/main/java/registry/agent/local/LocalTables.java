@@ -72,10 +72,12 @@ final class LocalTables {
     }
 
     /**
-     * The effects of a change to the tables.
+     * The services and checks that were affected by one change to the tables.
      *
      * @param service the service that was added, replaced or removed, or null if only a check
      *     changed
+     * @param removed the checks that were removed or replaced
+     * @param created the checks that were added, including replacements
      * @param again the checks that were registered again with an unchanged definition
      */
     record ChangeSet(
@@ -87,7 +89,10 @@ final class LocalTables {
             this(service, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         }
 
-        /** Returns the affected service and checks, by group. */
+        /**
+         * Returns the service and the checks of this change in their catalog form, keyed by group
+         * name.
+         */
         Map<String, SyncEntry> touched() {
             return SyncEntry.byGroup(
                     service == null ? List.of() : List.of(ServiceMapper.nodeService(service.view)),
@@ -101,8 +106,6 @@ final class LocalTables {
     static String group(String serviceId) {
         return serviceId.toLowerCase(Locale.ROOT);
     }
-
-    // Queries
 
     synchronized void node(Node changed) {
         node = changed;
@@ -144,7 +147,7 @@ final class LocalTables {
     synchronized List<LocalCheck> checksDefinedAs(String id) {
         List<LocalCheck> all = new ArrayList<>();
         Stream.ofNullable(checks.get(id)).forEach(all::add);
-        // Find the IDs that CheckIds.qualifiedId() generates.
+        // Add the checks that were renamed to ID@SERVICE or ID@node; see CheckIds.qualifiedId().
         for (LocalCheck other : checks.subMap(id + "@", id + "@\uffff").values()) {
             if (CheckIds.originalId(other.definition).equalsIgnoreCase(id)) {
                 all.add(other);
@@ -184,8 +187,9 @@ final class LocalTables {
     }
 
     /**
-     * Evaluates a local alias check against the node-level checks and those of its target service,
-     * excluding the alias itself.
+     * Computes the result of an alias check whose target is on this node. The result is the worst
+     * status among the node-level checks and the checks of the aliased service. The alias check
+     * itself is not counted.
      */
     synchronized CheckResult evaluateAlias(LocalCheck alias, Predicate<Permission> hasPermission) {
         String service = alias.definition.aliasService();
@@ -233,8 +237,6 @@ final class LocalTables {
         watchers.forEach(Runnable::run);
     }
 
-    // Definition changes
-
     /**
      * Returns the definition, with its ID changed to {@code ID@SERVICE} if a check of another
      * service already uses the ID. Collisions are possible because a check's ID defaults to its
@@ -253,11 +255,12 @@ final class LocalTables {
     /**
      * Adds or replaces a service and the checks embedded in its definition.
      *
-     * @param definitions the embedded checks, with IDs assigned
-     * @param replace whether to remove all other checks of the service, except its maintenance
-     *     check
-     * @param isReload whether this is a configuration reload. A reload does not rerun unchanged
-     *     checks, and it removes embedded checks that are no longer in the definition.
+     * @param definitions the embedded checks, whose IDs must already be set
+     * @param replace whether to remove the service's existing checks that are not in {@code
+     *     definitions}. The maintenance check is always kept.
+     * @param isReload whether the change comes from a configuration reload. If true, embedded
+     *     checks that were deleted from the configuration are removed, and unchanged checks are not
+     *     run again.
      */
     @SuppressWarnings(
             "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
@@ -391,8 +394,6 @@ final class LocalTables {
         return entry;
     }
 
-    // Check state and anti-entropy
-
     /**
      * Runs {@code access} while holding this object's lock, so that it can read or modify the state
      * of a check. {@code access} must not perform I/O.
@@ -401,7 +402,10 @@ final class LocalTables {
         return access.get();
     }
 
-    /** Returns the ACL token used to register a group, or an empty string for the agent's token. */
+    /**
+     * Returns the ACL token with which a group is registered in the catalog. An empty string means
+     * that the agent's token is used.
+     */
     synchronized String token(String group) {
         LocalService service = services.get(group);
         if (service == null) {
@@ -435,9 +439,10 @@ final class LocalTables {
     }
 
     /**
-     * Copies the catalog's authoritative values into the local state. These are the time of each
-     * check's last status change and, with {@code enable_tag_override}, the service's tags. The
-     * tags are not copied while a local change to the service is waiting to be pushed.
+     * Copies the values that the catalog is authoritative for into the local state. The time of a
+     * check's last status change is copied if the check has the same status locally and in the
+     * catalog. With {@code enable_tag_override}, the service's tags are also copied, unless a local
+     * change to the service is waiting to be pushed.
      *
      * @param acknowledged the last acknowledged state, or null if there is none since startup
      * @param remote the group's current state in the catalog

@@ -16,7 +16,7 @@ import registry.common.os.DiskIo;
 
 /**
  * Writes rows to the database in the background, in the order in which they were submitted, so that
- * callers never block on the disk. Thread-safe.
+ * submitting rows never blocks on the disk. Thread-safe.
  *
  * <p>One batch is written at a time. Rows submitted in the meantime form the next batch, which
  * keeps only the last value of each key. While the disk hangs, the buffer therefore grows with the
@@ -96,10 +96,11 @@ final class WriteBehindBuffer {
     }
 
     /**
-     * Blocks until all submitted rows are written, but gives up once the newest batch has existed
-     * for {@code maxAge}. While the disk hangs, all new rows go into the same pending batch. After
-     * that batch has reached {@code maxAge}, further calls return immediately until the disk
-     * recovers.
+     * Blocks until all submitted rows are written, or until the newest batch is {@code maxAge} old.
+     *
+     * <p>The timeout starts when the batch is created, not when this method is called. While the
+     * disk hangs, new rows keep joining the same batch. Once that batch is older than {@code
+     * maxAge}, this method therefore returns immediately until the disk recovers.
      */
     void flushUnlessStalled(Duration maxAge) {
         Batch batch = newest();

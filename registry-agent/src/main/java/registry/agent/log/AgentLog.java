@@ -48,8 +48,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'").withZone(ZoneOffset.UTC);
 
     /**
-     * The loggers that are disabled except at trace level, because they log an error for every
-     * message to an unreachable peer, many times a second.
+     * The loggers that are enabled only at trace level. They log every failed message to an
+     * unreachable peer, which can happen many times per second.
      */
     private static final List<String> NOISY_LOGGERS =
             List.of(
@@ -196,8 +196,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             context.getLogger(noisyLogger)
                     .setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
         }
-        // Taps do not affect Jetty's level, because streaming one line would make Jetty log
-        // another, in an endless loop.
+        // Jetty always uses the configured level, even if a log stream requests a more verbose
+        // one. Otherwise sending a line to the stream would make Jetty log another line, in an
+        // endless loop.
         context.getLogger(JETTY).setLevel(threshold(JETTY, configured));
     }
 
@@ -213,7 +214,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         // malformed request, so any client could fill the log. JRaft and JGroups are similarly
         // noisy about lost connections and elections.
         if (logger.startsWith(JETTY)) {
-            // Jetty's debug output contains requests, including their tokens.
+            // Never enable Jetty's debug output, because it contains requests and their ACL
+            // tokens.
             return selected == Level.TRACE ? Level.INFO : Level.ERROR;
         }
         if (logger.startsWith(RAFT) || logger.startsWith(GOSSIP)) {

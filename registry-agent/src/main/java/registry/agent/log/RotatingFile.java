@@ -125,8 +125,8 @@ final class RotatingFile extends OutputStream {
 
     private void rotate() {
         reopenRequested = true;
-        // Reset the counters even if rotation fails, or the error message would trigger another
-        // rotation.
+        // Reset the size and age first, so that they are also reset if the rotation fails.
+        // Otherwise logging the failure would trigger another rotation.
         resetCounters();
         try {
             if (config.rotateMaxFiles() < 0) {

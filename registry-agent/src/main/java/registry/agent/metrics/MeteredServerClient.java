@@ -18,8 +18,8 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     /**
      * Creates the decorator.
      *
-     * @param remote whether this is a client agent, which also reports {@code client.rpc} and
-     *     {@code client.rpc.failed}
+     * @param remote true on a client agent. Only client agents report the {@code client.rpc} and
+     *     {@code client.rpc.failed} metrics.
      */
     public MeteredServerClient(ServerClient serverClient, Metrics metrics, boolean remote) {
         this.serverClient = serverClient;

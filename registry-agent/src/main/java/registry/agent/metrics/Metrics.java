@@ -154,7 +154,8 @@ public final class Metrics {
     }
 
     private Series series(boolean quantiles) {
-        // Statsd also needs the individual values.
+        // Keep the individual values only if they are needed. Prometheus needs them for quantiles,
+        // and statsd receives a sample of them.
         return new Series(clock, quantiles && (isPrometheusEnabled() || telemetry.targets().any()));
     }
 
@@ -197,7 +198,9 @@ public final class Metrics {
     /**
      * A value to send to statsd.
      *
-     * @param type {@code g}, {@code c} or {@code ms}. A sampled timer has its sample rate appended.
+     * @param type the statsd type: {@code g} for a gauge, {@code c} for a counter or {@code ms} for
+     *     a timer. If only some of a timer's values are sent, the sample rate is appended, as in
+     *     {@code ms|@0.5}.
      */
     record Value(String name, SortedMap<String, String> labels, double value, String type) {}
 

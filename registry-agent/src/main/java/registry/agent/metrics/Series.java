@@ -18,7 +18,10 @@ public final class Series {
     /** The period that quantiles cover, as in Consul's Prometheus output. */
     private static final int QUANTILE_WINDOW_SECONDS = 10;
 
-    /** The reservoir stores integers, so values are stored in millionths. */
+    /**
+     * The factor by which a value is multiplied before it is stored in {@code recentValues}, which
+     * holds only integers.
+     */
     private static final double RESERVOIR_SCALE = 1e6;
 
     /** The statistics of one reporting interval. */

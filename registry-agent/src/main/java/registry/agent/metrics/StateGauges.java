@@ -49,7 +49,10 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
         }
     }
 
-    /** Reports whether the cluster is healthy, and the number of services in each problem state. */
+    /**
+     * Reports whether the cluster is healthy, and how many services are down, flapping, degraded or
+     * in maintenance.
+     */
     private void readHealth(Sink sink) throws InterruptedException {
         HealthSummary summary = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
         sink.put("health.healthy", summary.state() == HealthSummary.State.HEALTHY ? 1 : 0);

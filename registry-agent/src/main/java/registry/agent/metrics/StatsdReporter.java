@@ -115,8 +115,8 @@ public final class StatsdReporter implements AutoCloseable {
     }
 
     /**
-     * Formats a DogStatsD line, with the labels as tags. The host name is removed because DogStatsD
-     * adds it.
+     * Formats a DogStatsD line, in which the labels are sent as tags. The host name is removed from
+     * the metric name, because DogStatsD adds the host to each metric itself.
      */
     private String taggedLine(Metrics.Value value) {
         var tags = new ArrayList<>(to.tags());

@@ -13,10 +13,11 @@ public final class HeapTrimmer {
     private static final long MB = 1 << 20;
 
     /**
-     * The minimum heap growth that is tolerated while the agent is busy. A collection runs once the
-     * growth exceeds this value plus half of the heap size after the last collection. This minimum
-     * lets roughly the first 1,000 writes after startup finish without a collection. During those
-     * writes, one collection would cost as much CPU time as 30 writes.
+     * The fixed part of the heap growth that is tolerated while the agent is busy. The heap may
+     * grow by this amount plus half of its size after the last collection.
+     *
+     * <p>The value is large enough that roughly the first 1,000 writes after startup do not trigger
+     * a collection. At that stage, one collection would cost as much CPU time as 30 writes.
      */
     private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 
@@ -27,8 +28,9 @@ public final class HeapTrimmer {
     private static final long LARGE_HEAP_BYTES = 80 * MB;
 
     /**
-     * The number of consecutive checks without heap growth after which the agent is considered
-     * idle. On an idle agent, even slight growth triggers a collection.
+     * The number of consecutive calls to {@code check} without heap growth after which the agent is
+     * considered idle. An idle agent runs a collection if its heap has grown even slightly since
+     * the last collection.
      */
     private static final int IDLE_CHECKS = 10;
 
@@ -38,10 +40,10 @@ public final class HeapTrimmer {
     /** The heap size in bytes after the last collection. */
     private long baselineBytes;
 
-    /** The heap size in bytes at the last check. */
+    /** The heap size in bytes at the end of the last call to {@code check}. */
     private long lastSizeBytes;
 
-    /** The number of checks since the heap last grew. */
+    /** The number of calls to {@code check} since the heap last grew. */
     private int checksWithoutGrowth;
 
     /**
@@ -54,8 +56,8 @@ public final class HeapTrimmer {
         this.heap = heap;
         this.collection = collection;
         lastSizeBytes = heap.getAsLong();
-        // Start with a lower baseline, so that the garbage from startup is collected when the
-        // agent first becomes idle.
+        // Set the baseline below the current size, so that the heap appears to have grown. The
+        // garbage from startup is then collected when the agent first becomes idle.
         baselineBytes = lastSizeBytes - 2 * MB;
     }
 

@@ -13,14 +13,17 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class Shutdown {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(2);
 
-    /** The first shutdown request. Its value is whether the agent should leave the cluster. */
+    /**
+     * A future that the first shutdown request completes. Its value is true if the agent should
+     * leave the cluster before it stops.
+     */
     private final CompletableFuture<Boolean> requested = new CompletableFuture<>();
 
     private final CompletableFuture<Void> left = new CompletableFuture<>();
 
     /**
-     * The HTTP request threads that are waiting for {@link #left} before they write their
-     * responses.
+     * The threads of the HTTP requests that have asked the agent to leave the cluster. Each thread
+     * waits until {@link #left} completes, and then writes its response.
      */
     private final Queue<Thread> leaveRequests = new ConcurrentLinkedQueue<>();
 
@@ -35,7 +38,10 @@ public final class Shutdown {
         requested.complete(gracefully);
     }
 
-    /** Requests shutdown because of a signal, and returns whether this is the first such signal. */
+    /**
+     * Requests shutdown in response to a signal. Returns false if an earlier signal has already
+     * requested shutdown.
+     */
     boolean requestBySignal(boolean gracefully) {
         boolean isFirst = bySignal.compareAndSet(false, true);
         request(gracefully);
@@ -43,9 +49,10 @@ public final class Shutdown {
     }
 
     /**
-     * Requests a graceful shutdown and blocks until {@code completeLeaveRequests} is called. By
-     * then the agent has left the cluster, unless an earlier request asked for a shutdown without
-     * leaving.
+     * Requests a graceful shutdown and blocks until the agent has left the cluster, which is
+     * reported through {@code completeLeaveRequests}. If a shutdown without leaving was requested
+     * earlier, that request takes precedence, and this method returns although the agent has not
+     * left.
      */
     public void requestAndWait() {
         leaveRequests.add(Thread.currentThread());

@@ -43,8 +43,9 @@ public final class Signals {
     }
 
     /**
-     * Returns whether this process's executable has been replaced, as in a package upgrade. The
-     * agent then does not leave the cluster, because the new version is about to start.
+     * Returns whether this process's executable has been replaced, as in a package upgrade. In that
+     * case, SIGTERM does not make the agent leave the cluster, because the new version is about to
+     * start.
      */
     private static boolean isExecutableReplaced() {
         try {

@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 
 /**
  * A resolver provider that makes the JVM use the system resolver, and therefore {@code
- * nsswitch.conf}. Without it, the JVM would select the provider from the dnsjava library, which
- * queries only the servers in {@code resolv.conf}.
+ * nsswitch.conf}, with a timeout for lookups of the local host name. The JVM uses the first
+ * provider that it finds, so this provider must precede the one in the dnsjava library.
  */
 public final class SystemResolver extends InetAddressResolverProvider {
     @Override

@@ -121,7 +121,8 @@ public final class SystemdStatus implements AutoCloseable {
      */
     static boolean isResponsive(RegistryClient api, Duration timeout) {
         try {
-            // This endpoint requires no ACL token, so the check does not depend on the servers.
+            // Use an endpoint that requires no ACL token. Resolving a token would make this check
+            // depend on the servers being reachable.
             api.get("/v1/agent/version", timeout);
             return true;
         } catch (ConnectException | SocketTimeoutException e) {

@@ -72,12 +72,15 @@ public final class ClusterBinding implements AutoCloseable {
     /** The RPC addresses of the voters, as the cluster's servers last reported them. */
     private volatile List<String> voters;
 
-    /** The content of the file. */
+    /** The state that is stored in the cluster file ({@code serf/cluster.json}). */
     private record Stored(Selection selection, List<String> voters) {
         static final Stored NONE = new Stored(Selection.NONE, List.of());
     }
 
-    /** The last content that was queued for writing. Only the binding's thread uses it. */
+    /**
+     * The state that was most recently read from the file or queued to be written to it. After
+     * construction, only the background thread accesses this field.
+     */
     private Stored stored;
 
     /**
@@ -132,12 +135,13 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Returns the candidate RPC addresses of the cluster's servers: the addresses advertised in
-     * gossip, plus those of the known voters. Including the voters prevents forged gossip from
-     * hiding one of them.
+     * Returns the RPC addresses at which the cluster's servers may be running. These are the
+     * addresses that servers advertise in gossip and the addresses of the known Raft voters. The
+     * voters are included so that an attacker cannot hide a server by forging gossip messages.
      *
-     * <p>The voters are omitted while this agent is the only gossip member. The agent should not
-     * register in that state, because no other member could detect that it has failed.
+     * <p>The voters are omitted while this agent knows no other gossip member. The agent should not
+     * register in the catalog during that time, because no member would detect it if the agent
+     * failed.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses =
@@ -211,8 +215,8 @@ public final class ClusterBinding implements AutoCloseable {
             boolean wasSettled = false;
             while (true) {
                 if (wasSettled) {
-                    // The servers were not polled while this thread was idle, so do not count that
-                    // time as unresponsive.
+                    // The servers were not polled while this thread was idle. Restart the
+                    // timeouts, so that the idle period does not count as time without a response.
                     selector.markLocalServersAlive(System.nanoTime());
                 }
                 wasSettled = updateOrLog();

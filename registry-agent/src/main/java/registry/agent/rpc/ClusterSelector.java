@@ -76,8 +76,9 @@ final class ClusterSelector {
     }
 
     /**
-     * Resets the timeouts for this cluster's servers. Called after a period in which they were not
-     * polled.
+     * Treats the servers of the agent's cluster as if they had just responded, which restarts the
+     * timeouts for switching to another cluster. Called after a period in which the servers were
+     * not polled.
      */
     void markLocalServersAlive(long now) {
         lastLocalResponseNanos = now;
@@ -97,11 +98,13 @@ final class ClusterSelector {
     }
 
     /**
-     * Updates the selection.
+     * Applies the rules in the class comment to the current gossip members and server responses.
+     * This may select, switch or reject a cluster.
      *
      * @param joinTargets the IDs of the nodes at the agent's join addresses
-     * @param responses the servers that respond on the RPC port; may be empty while {@link
-     *     #isSettled}
+     * @param responses the responses of the servers that were reachable on their RPC port. The list
+     *     may be empty while {@link #isSettled} returns true, because the servers are not polled
+     *     then.
      */
     void update(
             List<MembershipView.Peer> members,
@@ -175,9 +178,10 @@ final class ClusterSelector {
     }
 
     /**
-     * Rejects another cluster if one of the agent's own servers has responded since that cluster
-     * was first seen. If the other cluster reports itself as a successor, the responding server
-     * must also disprove that report.
+     * Rejects another cluster if it is running at the same time as the agent's own cluster. This is
+     * the case if one of the agent's own servers has responded since the other cluster was first
+     * seen. The other cluster may claim to have been recovered from the agent's cluster. It is then
+     * rejected only if the responding server also disproves that claim.
      */
     private void rejectIfConcurrent(ServerIdentity other, List<Response> localResponses, long now) {
         long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
@@ -206,10 +210,13 @@ final class ClusterSelector {
     }
 
     /**
-     * Selects the cluster for an agent that has none yet. The cluster found at the most join
-     * addresses wins, and a tie goes to the cluster with more servers. If no cluster is found at a
-     * join address, the only visible cluster wins. The result is empty if there is no single winner
-     * or none of the winner's servers responds.
+     * Selects the cluster for an agent that has none yet. The cluster that is found at the most
+     * join addresses is selected. If several clusters tie, the one with the most servers is
+     * selected. If no cluster is found at any join address, a cluster is selected only if no other
+     * cluster is visible.
+     *
+     * <p>Returns an empty result if these rules do not yield exactly one cluster, or if none of
+     * that cluster's servers responds.
      */
     private static Optional<String> firstCluster(
             List<MembershipView.Peer> members,

@@ -63,8 +63,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         }
         Target target = selection.target();
         ApiResponse response = target.servers().call(query.waiting(0, Duration.ZERO));
-        // The caller takes an empty response to mean that no datacenter has an instance. If a
-        // datacenter could not be queried, report that error instead.
+        // An empty response would tell the caller that no datacenter has an instance. That is
+        // unknown if a datacenter could not be queried, so report the error instead.
         if (selection.lost() != null && isEmpty(response)) {
             throw selection.lost();
         }
@@ -104,20 +104,20 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         var params = new TreeMap<>(query.params());
         params.put("passing", List.of(""));
         if (query.route() != HealthEndpoint.SERVICE) {
-            // A filter for the catalog endpoint does not apply to the health endpoint, which uses
-            // different field names.
+            // The filter was written for the catalog endpoint. Remove it, because the probe goes
+            // to the health endpoint, which uses different field names.
             params.remove("filter");
         }
         return query.derive(HealthEndpoint.SERVICE, query.name(), params);
     }
 
     /**
-     * The datacenter selected for a query.
+     * The result of selecting a datacenter for a query.
      *
-     * @param elsewhere one blocking query for each datacenter that was tried and has no passing
-     *     instance. The query returns when that datacenter's result changes.
-     * @param lost the error from a datacenter that could not be queried. Null if all datacenters
-     *     responded or a passing instance was found.
+     * @param elsewhere a blocking query for each datacenter that was queried and had no passing
+     *     instance. Each query returns when the instances in its datacenter change.
+     * @param lost the reason why a datacenter could not be queried, or null if all datacenters
+     *     responded or a passing instance was found
      */
     private record Selection(
             Target target, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}
@@ -147,9 +147,10 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     }
 
     /**
-     * Returns an error if datacenter discovery is still incomplete, and otherwise null. The test is
-     * a query for the nonexistent datacenter "any". That query fails with {@code UNREACHABLE} only
-     * while discovery is incomplete.
+     * Returns an error if some remote datacenters may not have been discovered yet, and otherwise
+     * null. To find out, this method sends a query to the nonexistent datacenter "any". That query
+     * fails with {@code UNREACHABLE} while discovery is incomplete, and with a different error
+     * afterward.
      */
     private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {

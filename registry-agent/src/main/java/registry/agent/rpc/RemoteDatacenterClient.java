@@ -44,9 +44,9 @@ final class RemoteDatacenterClient extends RpcClient {
     private volatile boolean responsive;
 
     /**
-     * The time from which the datacenter's downtime is measured. While a server is responsive, this
-     * is the time of the latest check. Otherwise it is the time when this client first found no
-     * responsive server.
+     * The last time at which the datacenter was considered responsive. It is updated by every check
+     * that finds a responsive server, and once more by the first check that finds none. The
+     * datacenter's downtime is measured from this time.
      */
     private volatile long lastResponsiveNanos = System.nanoTime();
 
@@ -95,8 +95,9 @@ final class RemoteDatacenterClient extends RpcClient {
                 && !serverListChecked
                 && System.nanoTime() - startNanos > WanDirectory.DISCOVERY_TIMEOUT_NANOS) {
             serverListChecked = true;
-            // Consul configurations often list only one server, because Consul discovers the
-            // others through WAN gossip.
+            // Warn if some of the datacenter's servers are not listed. A configuration written for
+            // Consul often lists only one server, because Consul discovers the others through WAN
+            // gossip.
             if (servers().size() < peers().size()) {
                 LOG.warn(
                         "retry_join_wan does not list all servers of a datacenter; add the "

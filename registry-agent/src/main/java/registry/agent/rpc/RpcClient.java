@@ -35,18 +35,23 @@ import registry.rpc.transport.Transport;
  * The RPC client that a client agent uses to reach the servers.
  *
  * <p>Server addresses come from gossip, and the client keeps a connection to each server. A server
- * whose connection works is used even if gossip suspects it. Requests other than stale reads go to
- * the leader if possible, which saves a forwarding hop.
+ * whose connection works is used even if gossip suspects that it has failed. Requests other than
+ * stale reads go to the leader if possible, which saves a forwarding hop.
  *
- * <p>The client probes the servers with status requests to detect unresponsive servers and leader
- * changes. Probes run every 500 ms while the client is active. While it is idle, the interval grows
- * with the cluster size.
+ * <p>To detect unresponsive servers and leader changes, the client probes the servers with status
+ * requests. A round of probes runs every 500 ms while the client is active. While the client is
+ * idle, the interval grows with the cluster size. Each round probes the following servers:
  *
- * <p>Each round probes one server in round-robin order, all unresponsive servers, and all servers
- * with pending blocking queries. An active client also probes the server that it uses for stale
- * reads. A round probes every server if no leader is known, or if the client is active and has
- * pending calls. The client avoids an unresponsive server and retries that server's pending
- * requests on another one.
+ * <ul>
+ *   <li>One server, which is chosen in round-robin order.
+ *   <li>All unresponsive servers.
+ *   <li>All servers with pending requests that are safe to retry, such as blocking queries.
+ *   <li>The server that is used for stale reads, if the client is active.
+ *   <li>All servers, if no leader is known or if the client is active and has pending calls.
+ * </ul>
+ *
+ * <p>If a server does not respond to a probe, the client prefers other servers for new requests. It
+ * also moves that server's pending requests to another server if they are safe to retry.
  *
  * <p>This class is thread-safe.
  */
@@ -82,7 +87,10 @@ public class RpcClient extends RetryingServerClient {
     private final String expectedPeerId;
     private final Map<String, Candidate> candidates = new ConcurrentSkipListMap<>();
 
-    /** The server for stale reads, and for other requests while the leader is unavailable. */
+    /**
+     * The address of the server that receives stale reads. This server also receives all other
+     * requests while the leader is unavailable.
+     */
     private volatile String current = "";
 
     /** The cluster binding, or null if the cluster never changes. */
@@ -233,8 +241,9 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Connects to new servers and removes those that have left or changed address. Failed servers
-     * are kept, because they may return at any time.
+     * Updates the list of servers. Connects to each new address, and disconnects from each address
+     * that is no longer listed. A server that gossip reports as failed stays in the list, because
+     * it may recover at any time.
      */
     final synchronized void refreshServers() {
         Map<String, MembershipView.State> servers = members.get();
@@ -305,8 +314,9 @@ public class RpcClient extends RetryingServerClient {
                                 "server is not responding, preferring other servers: server={}",
                                 server.address);
                     }
-                    // Move pending requests only if another server is responsive. Otherwise
-                    // retries would only add load.
+                    // Abort this server's pending requests, so that they are retried on another
+                    // server. Skip this if no server is responsive, because the retries would only
+                    // add load.
                     if (candidates.values().stream().anyMatch(Candidate::isResponsive)) {
                         server.remote.abandon();
                     }
@@ -370,8 +380,8 @@ public class RpcClient extends RetryingServerClient {
         if (leaderCandidate != null && isUsable(leaderCandidate, failed)) {
             return leaderCandidate.remote;
         }
-        // Keep the current server unless another is more up to date, so that indexes do not go
-        // backward.
+        // Keep using the current server unless another one is more up to date. Switching between
+        // servers could make the indexes of stale reads go backward.
         Candidate currentServer = candidates.get(current);
         Candidate best =
                 currentServer != null && isUsable(currentServer, failed) ? currentServer : null;

@@ -198,8 +198,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     private void stopDiscovery(String address) {
-        // The handshake may complete while computeIfAbsent() is still adding the dialer to the
-        // map. computeIfPresent() waits for that call to finish, so the dialer is not missed.
+        // This method can run before computeIfAbsent() in resolveAll() has added the dialer to the
+        // map, because the handshake runs on another thread. computeIfPresent() waits for that
+        // call to finish, so it still finds and closes the dialer.
         discoveryDialers.computeIfPresent(
                 address,
                 (key, dialer) -> {
@@ -212,8 +213,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = clients.get(datacenter);
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
-            // Throw an error that is not retried automatically. Such a retry would not repeat this
-            // lookup, so it could not find a datacenter that is discovered later.
+            // Use an error kind that the RPC client does not retry. Its retries would not call
+            // this method again, so they would fail even after the datacenter has been discovered.
             ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()
@@ -223,8 +224,11 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the error to report for an unknown datacenter while discovery is incomplete, and
-     * otherwise null. After the discovery timeout, discovery counts as complete if at least one
+     * Returns the error to report for an unknown datacenter while discovery is incomplete. Returns
+     * null once discovery is complete.
+     *
+     * <p>Discovery is complete when every {@code retry_join_wan} address has reported its
+     * datacenter. It also counts as complete if the discovery timeout has passed and at least one
      * remote datacenter is known.
      */
     @Override
@@ -242,8 +246,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the reason why a handshake with a {@code retry_join_wan} server was rejected, whether
-     * by this server or by the remote one. Empty if none was rejected.
+     * Returns the reason why a handshake failed with a {@code retry_join_wan} server that is still
+     * being discovered. Either side may have rejected the handshake. The result is empty if no
+     * handshake was rejected.
      */
     public Optional<String> rejectionReason() {
         return transport.rejectionReason(discoveryDialers.keySet());
@@ -259,7 +264,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 .toList();
     }
 
-    /** Returns the servers of all remote datacenters. */
+    /**
+     * Returns the known servers of all remote datacenters. A server is included once it has
+     * responded to a status request.
+     */
     public List<Member> members() {
         return clients.values().stream().flatMap(servers -> servers.members().stream()).toList();
     }

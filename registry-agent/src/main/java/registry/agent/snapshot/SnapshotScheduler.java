@@ -41,8 +41,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     /**
      * Creates a scheduler without starting it.
      *
-     * @param isOwner whether this process currently saves the snapshots; normally true in one
-     *     process at a time
+     * @param isOwner returns whether this process is currently responsible for saving the
+     *     snapshots. Normally, it returns true in only one process at a time.
      */
     public SnapshotScheduler(
             SnapshotStore store,
@@ -126,8 +126,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
         }
         Instant newest = store.newest().orElse(null);
         if (newest != null && (last == null || newest.isAfter(last))) {
-            // The snapshot was saved before a restart, or by another process that shares the
-            // directory.
+            // The directory has a newer snapshot than this scheduler knows of. That snapshot was
+            // saved before this process started, or by another process that shares the directory.
             last = newest;
             lastSuccess = newest;
         }

@@ -34,8 +34,9 @@ import registry.server.snapshot.SnapshotArchive;
  * renamed atomically to {@code consul-NANOSECONDS.snap}, which is Consul's naming scheme. Old
  * snapshots are deleted only after a new one is complete.
  *
- * @param directory the directory to use if the configuration has no path. In that case, each
- *     snapshot is deleted after the configured command has run.
+ * @param directory the fallback directory, which is used only if the configuration does not specify
+ *     a path. Snapshots are not retained in the fallback directory: each one is deleted after the
+ *     configured command has run.
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**

@@ -110,8 +110,8 @@ public final class AgentTokens {
     }
 
     /**
-     * Returns the secret of this node's automatically generated token. Other members learn only the
-     * secret's digest.
+     * Returns the secret of this node's automatically generated token. Only the secret's digest is
+     * published through gossip.
      */
     public String nodeSecret() {
         return nodeSecret;

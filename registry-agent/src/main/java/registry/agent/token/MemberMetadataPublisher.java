@@ -23,7 +23,11 @@ public final class MemberMetadataPublisher implements MembershipView {
     @GuardedBy("this")
     private SortedMap<String, String> callerFacts = new TreeMap<>();
 
-    /** Creates a publisher whose facts include the digest of this node's token secret. */
+    /**
+     * Creates a publisher that adds the digest of the node secret to the published facts.
+     *
+     * @param secret the secret of this node's automatically generated ACL token
+     */
     public MemberMetadataPublisher(MembershipView members, String secret) {
         this.members = members;
         agentFacts.put(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret));
@@ -57,7 +61,10 @@ public final class MemberMetadataPublisher implements MembershipView {
         members.publish(all);
     }
 
-    /** Adds or replaces facts about this agent and publishes them. */
+    /**
+     * Adds the given key-value pairs to this agent's facts, replacing the values of existing keys,
+     * and publishes all facts through gossip.
+     */
     public synchronized void announce(Map<String, String> facts) {
         agentFacts.putAll(facts);
         publish(callerFacts);

@@ -70,7 +70,8 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             in.write(Json.write(result));
             in.write('\n');
         } catch (IOException e) {
-            // The command is not required to read its input.
+            // The write fails if the command has exited or closed stdin. That is not an error,
+            // because the command is not required to read its input.
         }
     }
 }

@@ -17,14 +17,15 @@ public final class WatchLoop {
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /**
-     * The delay after an agent restart before a changed result is queried again. The delay gives
-     * this node time to register its services and checks again.
+     * The delay before a watch repeats its query if the first result after an agent restart has
+     * changed. The result may differ only because this node has not registered its services and
+     * checks again yet. The delay gives the node time to do so.
      */
     private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 
     /**
-     * The request timeout, which exceeds the maximum wait of a blocking query (10 minutes) plus its
-     * jitter.
+     * The request timeout. It exceeds the default {@code max_query_time} of 10 minutes plus the
+     * jitter that the agent adds to a blocking query.
      */
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
 
@@ -41,12 +42,14 @@ public final class WatchLoop {
     }
 
     /**
-     * Creates a watch that starts from the current state.
+     * Creates a watch that keeps its state only in memory.
      *
      * @param definition a valid watch definition
-     * @param pastEvents whether the handler also receives events that were fired before the watch
-     *     started
-     * @param errorListener the consumer of each query failure and the delay before the retry
+     * @param pastEvents for an event watch, whether the handler receives the whole event list,
+     *     including events that were fired before the watch started. If false, the handler receives
+     *     only new events.
+     * @param errorListener called after each failed query with the error and the delay until the
+     *     retry
      */
     public WatchLoop(
             WatchDefinition definition,

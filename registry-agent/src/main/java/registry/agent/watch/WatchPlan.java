@@ -15,8 +15,8 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
- * The query for a watch and the conversion of its response for the handler. The behavior follows
- * Consul 1.9.8.
+ * The HTTP request that a watch sends, and the function that converts the response to the handler's
+ * input. The behavior follows Consul 1.9.8.
  *
  * @param target the request path and query string, without the index
  * @param transform the function that converts the response body to the handler's input
@@ -71,8 +71,8 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
     }
 
     /**
-     * Returns the request target that blocks until a change after {@code index}. With index 0, the
-     * request does not block.
+     * Returns the path and query string of a blocking query that waits for a change after {@code
+     * index}. If {@code index} is 0, the query does not block.
      */
     String targetSince(long index) {
         if (index == 0) {

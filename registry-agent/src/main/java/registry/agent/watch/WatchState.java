@@ -13,25 +13,25 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * The record of what a watch's handler has already processed, which determines whether a result is
- * new.
+ * The results or events that a watch's handler has already processed. The watch uses this state to
+ * decide whether to call the handler for a result.
  */
 final class WatchState {
     /**
-     * The maximum number of remembered event IDs, which exceeds the size of the agent's event
-     * buffer.
+     * The maximum number of remembered event IDs. It is larger than the agent's event buffer, so
+     * that an event that is still in the buffer is not handled twice.
      */
     private static final int MAX_EVENTS = 512;
 
     /**
-     * The KV watch types, whose results do not depend on whether this node has finished
-     * registering.
+     * The watch types that read the KV store. Their results are not affected when this node
+     * registers its services again after a restart.
      */
     private static final Set<String> KV_TYPES = Set.of("key", "keyprefix");
 
     /**
-     * The fields that are ignored in comparisons, because they also change when a node registers
-     * again with the same data.
+     * The fields that are ignored when two results are compared. These indexes can change when a
+     * node registers again, even if its data is the same.
      */
     private static final Set<String> INDEX_FIELDS = Set.of("CreateIndex", "ModifyIndex");
 
@@ -42,8 +42,8 @@ final class WatchState {
     private final Set<String> eventIds = new LinkedHashSet<>();
 
     /**
-     * The digest of the last handled result, or the event IDs for an event watch. Empty before the
-     * first result.
+     * The digest of the last handled result. For an event watch, the IDs of the seen events,
+     * separated by spaces. Empty until the first result has been handled.
      */
     private String digest;
 
@@ -68,9 +68,12 @@ final class WatchState {
     }
 
     /**
-     * Returns the result if it differs from the last handled one, or the unseen events for an event
-     * watch. Returns null if nothing is new. A new event watch skips its first result, because
-     * those events were fired before it started.
+     * Returns the part of a result that the handler has not processed yet, or null if nothing is
+     * new.
+     *
+     * <p>For an event watch, this is the list of unseen events. A new event watch marks the events
+     * of its first result as seen and returns null, because they were fired before the watch
+     * started. For other watches, this is the whole result if it differs from the last handled one.
      */
     @Nullable JsonNode changesIn(JsonNode result) {
         if (!isEventWatch) {
@@ -90,9 +93,11 @@ final class WatchState {
     }
 
     /**
-     * Returns true if the current result is the first since a restart and differs from the stored
-     * state. Later calls return false. The difference may be temporary, because this node may not
-     * have registered its services again yet. Always returns false for KV and event watches.
+     * Returns whether the current result is the first one since an agent restart and differs from
+     * the stored state. Such a difference may be temporary, because this node may not have
+     * registered its services again yet.
+     *
+     * <p>This method returns true at most once. It always returns false for KV and event watches.
      */
     boolean takeRestored() {
         boolean wasRestored = restored;

@@ -63,7 +63,7 @@ public final class Checks {
         return new Check.Context(check("c", c -> {}), tls, timeout, maxBytes, new FakeServers());
     }
 
-    /** Returns a copy of a check that is attached to an existing service. */
+    /** Returns a copy of {@code check} that belongs to the service with the given ID. */
     public static CheckDefinition onService(CheckDefinition check, String serviceId) {
         return check.withIdentity(check.id(), check.name(), serviceId);
     }

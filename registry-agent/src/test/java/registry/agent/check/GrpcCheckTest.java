@@ -51,7 +51,7 @@ class GrpcCheckTest {
     @ParameterizedTest
     @CsvSource({
         "00000000020801, passing, success",
-        "000000000512016f0801, passing, success", // An unknown field comes first.
+        "000000000512016f0801, passing, success", // The status follows an unknown field.
         "00000000020802, critical, NOT_SERVING",
         "00000000020803, critical, SERVICE_UNKNOWN",
         "0000000000, critical, UNKNOWN",

@@ -234,8 +234,9 @@ class HttpCheckTest {
     }
 
     /**
-     * Each conversation is a list of hex strings that alternate between the bytes that the proxy
-     * expects and the proxy's replies.
+     * The {@code conversation} argument is the SOCKS5 handshake as a list of hex strings. The
+     * strings form pairs: the bytes that the proxy expects from the client, followed by the proxy's
+     * reply.
      */
     @ParameterizedTest
     @CsvSource({

@@ -204,7 +204,8 @@ class TcpCheckTest {
         InetAddress dropping = InetAddress.ofLiteral("127.0.0.2");
         InetAddress refusing = InetAddress.ofLiteral("127.0.0.3");
         InetAddress accepting = InetAddress.ofLiteral("127.0.0.4");
-        // Linux drops SYN packets while the accept queue is full. It holds backlog + 1 connections.
+        // Fill the accept queue, which holds backlog + 1 connections. Linux drops further SYN
+        // packets while the queue is full.
         try (var full = new ServerSocket(0, 1, dropping);
                 var _ = new Socket(dropping, full.getLocalPort());
                 var _ = new Socket(dropping, full.getLocalPort());

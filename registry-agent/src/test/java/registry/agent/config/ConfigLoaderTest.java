@@ -37,7 +37,7 @@ class ConfigLoaderTest {
         sources = new Sources(directory);
     }
 
-    // Defaults
+    // The following tests cover default values.
 
     @Test
     void usesConsulDefaults() throws ConfigException {
@@ -96,7 +96,7 @@ class ConfigLoaderTest {
         assertThat(config.log().level()).isEqualTo("DEBUG");
     }
 
-    // Sources and merging
+    // The following tests cover how configuration files and flags are read and merged.
 
     @Test
     void mergesDirectoryFilesInByteOrderThenFlags() throws ConfigException {
@@ -280,7 +280,7 @@ class ConfigLoaderTest {
         assertThat(before.changesRequiringRestart(sources.load())).containsExactly("ports.http");
     }
 
-    // Definitions
+    // The following tests cover service, check and watch definitions, and invalid input.
 
     @Test
     void convertsLegacyScriptCheckToShellCommand() throws ConfigException, IOException {
@@ -517,9 +517,12 @@ class ConfigLoaderTest {
         assertThat(config.http().limits().txnMaxReqLen()).isEqualTo(1048576);
     }
 
-    // Script checks and file permissions
+    // The following tests cover script checks and file permissions.
 
-    /** The Puppet module for Consul writes each definition with mode 0664. */
+    /**
+     * A group-writable file must not cause a warning, because the Puppet module for Consul writes
+     * each definition file with mode 0664.
+     */
     @ParameterizedTest
     @CsvSource({"rw-rw-r--, false", "rw-rw----, false", "rw-r---w-, true", "rw-rw-rw-, true"})
     void acceptsScriptChecksAndWarnsIfFileIsWorldWritable(String mode, boolean warned)
@@ -554,7 +557,7 @@ class ConfigLoaderTest {
                 .hasSize(1);
     }
 
-    // Startup errors
+    // The following tests cover errors that prevent startup.
 
     @Test
     void startupErrorsMatchConsul() throws IOException {
@@ -605,7 +608,7 @@ class ConfigLoaderTest {
         assertThat(sources.flags(flags).loadError()).isEqualTo(expectedError);
     }
 
-    // Security settings
+    // The following tests cover security settings.
 
     @Test
     void parsesRpcTlsSettings() throws ConfigException {
@@ -911,7 +914,7 @@ class ConfigLoaderTest {
                 .anySatisfy(line -> assertThat(line).endsWith("c.json: service.name"));
     }
 
-    // Addresses
+    // The following tests cover bind, advertise and client addresses.
 
     @Test
     void requiresExplicitAddressWithMultiplePrivateAddresses() throws ConfigException {

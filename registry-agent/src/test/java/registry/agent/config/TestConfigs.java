@@ -6,8 +6,8 @@ import java.util.List;
 import registry.api.json.Json;
 
 /**
- * Builds the agent's configuration records for tests. Tests start from loaded defaults and change
- * components by name, so a new setting does not affect them.
+ * A factory of agent configurations for tests. A test loads a configuration and replaces individual
+ * record components by name. It therefore needs no change when a new setting is added.
  */
 public final class TestConfigs {
     private TestConfigs() {}

@@ -139,7 +139,8 @@ class ConsulMigrationTest {
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
         assertThat(ConsulMigration.begin(dir).nodeId("given")).isEqualTo("given");
         Files.writeString(dir.resolve("format"), "1\n");
-        // The marker file shows that the import is incomplete, so it runs again.
+        // The data directory is now initialized, but the marker file "consul-import" still exists.
+        // The import is therefore incomplete and runs again.
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
         Files.delete(dir.resolve("consul-import"));
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();

@@ -89,7 +89,8 @@ class DnsQueryHandlerTest {
     void dropsQueryWithThousandsOfPointerChains() throws IOException {
         byte[] question = query("web.service.consul.", Type.A).toWire();
         var packet = ByteBuffer.allocate(65_535).put(question);
-        // A NULL record holds the chain, in which each pointer refers to the previous one.
+        // Build a long chain of compression pointers in the data of a NULL record. Each pointer
+        // refers to the previous one.
         int length = 16_000;
         packet.put((byte) 0).putShort((short) Type.NULL).putShort((short) DClass.IN);
         packet.putInt(0).putShort((short) length);
@@ -111,7 +112,10 @@ class DnsQueryHandlerTest {
         assertThat(handler("").answer(question, true, PUBLIC_CLIENT)).isNotNull();
     }
 
-    /** Builds a query in which each name is a compression pointer to the previous one. */
+    /**
+     * Builds a query of about the given size. All questions after the first are filled with
+     * compression pointers, and each pointer refers to the previous one.
+     */
     private static byte[] chain(int bytes) {
         int questions = (bytes - 19) / 6;
         var packet = ByteBuffer.allocate(19 + 6 * questions);
@@ -340,7 +344,8 @@ class DnsQueryHandlerTest {
     @Test
     void capsEdnsSizeForPublicClients() throws IOException {
         registerInstances(200);
-        // With a long query name, the amplification limit alone would allow a larger response.
+        // The amplification limit is proportional to the query size. Use a long query name, so
+        // that the response is limited by the EDNS cap instead.
         String label = "x".repeat(60);
         catalog.service("m1", "long", "", 1, "passing", label + "." + label + "." + label);
         for (int i = 0; i < 200; i++) {

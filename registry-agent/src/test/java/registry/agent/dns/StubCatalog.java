@@ -108,7 +108,10 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /** Returns the number of times that all instances were read. */
+    /**
+     * Returns the number of requests to {@code /v1/internal/ui/nodes}, which lists all service
+     * instances.
+     */
     int reads() {
         return reads;
     }

@@ -84,8 +84,8 @@ class DepartedMembersTest {
     }
 
     /**
-     * Restarts all agents together without join addresses, so that only the member files can
-     * reconnect them.
+     * Restarts all agents together without join addresses. The agents can then find each other only
+     * through the member addresses that they saved on disk.
      */
     @Test
     void rejoinsRememberedMembersAfterFullRestart() throws Exception {

@@ -23,8 +23,8 @@ class ForgedRecordsTest {
     private static final long END_MILLIS = 50_000;
 
     /**
-     * The wall-clock time at which the forged record is sent, on a host without a clock offset. The
-     * clocks of the simulated hosts are up to one second ahead of this value.
+     * The wall-clock time at which the forged record is sent. Each simulated host has a random
+     * clock offset, so its clock may be up to one second ahead of this value.
      */
     private static final long WALL_MILLIS = 1_000_000 + FORGED_AT_MILLIS;
 
@@ -136,8 +136,8 @@ class ForgedRecordsTest {
     }
 
     /**
-     * A node that has just started cannot tell which of two records is forged. It must still end up
-     * with the member's real record.
+     * A node that has just started receives the forged record before the real one, and cannot tell
+     * which of the two is forged. The node must still end up with the real record.
      */
     @Test
     void memberRefutesForgedRecordThatArrivesBeforeItsOwn() {

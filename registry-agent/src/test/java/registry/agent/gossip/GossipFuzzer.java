@@ -81,7 +81,10 @@ public final class GossipFuzzer {
         }
     }
 
-    /** Returns null for input that the transport drops. */
+    /**
+     * Decodes the bytes as a datagram or, if that fails, as a TCP message. Returns null if the
+     * transport would drop them.
+     */
     private static ProtocolEvent decode(byte[] bytes) {
         byte[] plain = cipher.open(bytes, bytes.length);
         Datagram datagram = plain == null ? null : Datagram.decode(plain, plain.length);

@@ -203,7 +203,10 @@ class GossipMembershipTest {
         }
     }
 
-    /** Follows the order of calls during agent startup. */
+    /**
+     * During startup, the agent adds listeners and publishes facts before it opens the gossip port.
+     * This test makes the calls in the same order.
+     */
     @Test
     void keepsFactsAndListenersAddedBeforeOpen() throws Exception {
         var changes = new AtomicInteger();

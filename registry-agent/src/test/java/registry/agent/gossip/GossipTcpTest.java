@@ -126,7 +126,10 @@ class GossipTcpTest {
         }
     }
 
-    /** A class that JGroups could instantiate by name. */
+    /**
+     * A class that counts its instances. JGroups would instantiate it when deserializing a message
+     * that contains the class name.
+     */
     public static final class Named implements SizeStreamable {
         private static volatile int instanceCount;
 

@@ -32,7 +32,10 @@ import registry.rpc.membership.MembershipView.State;
 /** Checks which nodes become members of a gossip cluster, using real sockets. */
 @Execution(ExecutionMode.CONCURRENT)
 class JoinRulesTest {
-    /** Long enough for several attempts to reconnect to a failed or remembered member. */
+    /**
+     * A period that is long enough for several attempts to reconnect to a failed member, or to a
+     * member whose address was saved on disk.
+     */
     private static final Duration SEVERAL_RECONNECTS = Duration.ofSeconds(4);
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

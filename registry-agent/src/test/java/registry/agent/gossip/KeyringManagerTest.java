@@ -13,7 +13,10 @@ import registry.rpc.encryption.Keyring;
 class KeyringManagerTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
-    /** A request is lost if its connection is closed because the connection's key was removed. */
+    /**
+     * Removing a key closes the connections that use it, and a keyring request on such a connection
+     * is lost. The manager must therefore resend requests that get no response.
+     */
     @Test
     void retriesRequestWhenMemberDoesNotRespond() throws Exception {
         try (var manager =

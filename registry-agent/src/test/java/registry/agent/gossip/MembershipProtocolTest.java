@@ -139,8 +139,8 @@ class MembershipProtocolTest {
                 2,
                 new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
         protocol.step(10, new ProtocolEvent.ConnectionLost(other.socketAddress()));
-        // The first message may have been sent before the connection was lost, so it does not
-        // prove that the member is alive.
+        // The first ping arrives right after the connection was lost. The member may have sent it
+        // earlier, so it does not prove that the member is still alive.
         assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
         assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
                 .anyMatch(output ->

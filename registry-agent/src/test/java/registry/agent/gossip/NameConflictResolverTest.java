@@ -18,7 +18,8 @@ class NameConflictResolverTest {
     }
 
     /**
-     * Records a claim every half second and returns, for each one, whether the node must give up.
+     * Simulates another process that claims this node's name every half second. Returns one value
+     * for each claim, which is true if this node must stop.
      */
     private List<Boolean> claims(int seconds) {
         var results = new ArrayList<Boolean>();
@@ -69,8 +70,8 @@ class NameConflictResolverTest {
     }
 
     /**
-     * Two nodes with the same name that start together both pass the name check at startup. A
-     * server stores only one of them, and the other must give up.
+     * If two nodes with the same name start at the same time, both pass the name check at startup.
+     * A server accepts only one of them. The other node must stop.
      */
     @Test
     void givesUpWhenNoServerHasAcceptedNode() {
@@ -80,9 +81,9 @@ class NameConflictResolverTest {
     }
 
     /**
-     * If the other members respond too late, a node completes its startup alone. The node must
-     * still be accepted after it has had neighbors for longer than the conflict timeout and the
-     * quiet period together.
+     * A node completes its startup alone if the other members respond too late. The node must still
+     * count as accepted by the cluster once it has had neighbors for more than 10.5 seconds, which
+     * is the conflict timeout plus the quiet period.
      */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {

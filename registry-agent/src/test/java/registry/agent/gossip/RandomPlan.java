@@ -10,9 +10,9 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * A generator of random {@link Scenario}s. A scenario injects faults of all kinds until second 38
- * and gives the cluster time to recover. It then kills one agent and powers off one host, and all
- * members must detect both failures in time.
+ * A generator of random {@link Scenario}s. A scenario injects randomly chosen faults until second
+ * 38 and gives the cluster time to recover. It then kills one agent and powers off one host, and
+ * all members must detect both failures in time.
  */
 final class RandomPlan {
     private static final double FAULTS_END_SECONDS = 38;
@@ -192,7 +192,7 @@ final class RandomPlan {
                 if (random.nextBoolean() || dead.size() + 3 > nodes) {
                     add(to, "start " + name(leaver));
                 } else {
-                    dead.add(leaver); // The node never returns.
+                    dead.add(leaver); // The node is never restarted.
                 }
             }
         }

@@ -9,30 +9,35 @@ import registry.agent.gossip.Simulation.Machine;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * A script of cluster faults and of the member states that the nodes must observe. For example:
+ * A script that injects faults into a simulated cluster and asserts the member states that the
+ * nodes observe. For example:
  *
  * <pre>
- * nodes 5                      n1 to n5 start together
- * at 10 kill n3                times are in seconds
- * at 10.4 all see n3 failed    or alive, left, unknown; "all" means all running nodes
- * at 30 all agree              every node knows the true state of every node
- * never n1 n2 see n4 failed
+ * nodes 5                     # Start the nodes n1 to n5 together.
+ * at 10 kill n3               # Times are in seconds.
+ * at 10.4 all see n3 failed   # Every running node must see n3 as failed.
+ * at 30 all agree             # Every node must know the true state of every node.
+ * never n1 n2 see n4 failed   # Neither n1 nor n2 may ever mark n4 as failed.
  * </pre>
  *
- * <p>The commands are:
+ * <p>After {@code at}, a {@code see} assertion can also expect the state {@code alive}, {@code
+ * left} or {@code unknown}. The following commands are supported:
  *
  * <ul>
  *   <li>{@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw} and {@code
- *       leave} NODES
- *   <li>{@code starve} NODES lets the nodes run only a tenth of the time, until {@code feed} NODES
- *   <li>{@code replay} NODES delivers their most recent datagrams to other nodes again
- *   <li>{@code deafen}, {@code mute} and {@code isolate} NODES drop their incoming, outgoing, or
- *       all traffic
- *   <li>{@code cut} A B breaks a link, and {@code cut} A to B breaks one direction of it
- *   <li>{@code lose} PERCENT drops packets, {@code blockudp} drops all datagrams, and {@code heal}
- *       removes all network faults
- *   <li>{@code clone} NEW OLD starts another host with the node name and ID of OLD
- *   <li>NODE {@code is refused} asserts that the node stopped because of a name conflict
+ *       leave} NODES apply that action to each node.
+ *   <li>{@code starve} NODES lets the nodes run only a tenth of the time, until {@code feed} NODES.
+ *   <li>{@code replay} NODES delivers the nodes' most recent datagrams to other nodes again.
+ *   <li>{@code deafen} NODES drops the nodes' incoming traffic.
+ *   <li>{@code mute} NODES drops the nodes' outgoing traffic.
+ *   <li>{@code isolate} NODES drops all traffic between these nodes and the rest of the cluster.
+ *   <li>{@code cut} A B drops all traffic between two nodes. {@code cut} A to B drops only the
+ *       traffic from A to B.
+ *   <li>{@code lose} PERCENT drops that percentage of all packets.
+ *   <li>{@code blockudp} drops all datagrams.
+ *   <li>{@code heal} removes all network faults.
+ *   <li>{@code clone} NEW OLD starts another host with the node name and ID of OLD.
+ *   <li>NODE {@code is refused} asserts that the node stopped because of a name conflict.
  * </ul>
  *
  * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach

@@ -37,7 +37,10 @@ final class Simulation {
     private static final long INITIAL_JOIN_PERIOD_MILLIS = 10_000;
     private static final long JOIN_INTERVAL_MILLIS = 30_000;
 
-    /** The number of member addresses that a node has in its configuration or its member file. */
+    /**
+     * The maximum number of addresses that a node contacts to join the cluster. They stand for the
+     * join addresses and the saved member addresses of a real agent.
+     */
     private static final int MAX_SEEDS = 10;
 
     /** The period after a message during which the receiver must not mark the sender as failed. */
@@ -51,7 +54,10 @@ final class Simulation {
      */
     private static final int MIN_UNANSWERED_PROBES = 5;
 
-    /** The longest time after a partition heals until TCP retransmits the lost data. */
+    /**
+     * The interval at which simulated TCP retransmits data during a partition. Delayed data arrives
+     * at most this long after the partition heals.
+     */
     private static final long RETRANSMISSION_DELAY_MILLIS = 500;
 
     private record Event(long at, long order, Runnable action) {}
@@ -99,8 +105,8 @@ final class Simulation {
         boolean starved;
 
         /**
-         * The processes that were able to observe the last exit of this host's agent. Each of them
-         * had the agent in its member table and could reach it.
+         * The processes that could observe the last exit of this host's agent. A process qualifies
+         * if it knew the agent as a member and could reach it at that time.
          */
         List<Process> witnesses = List.of();
 
@@ -151,8 +157,8 @@ final class Simulation {
         long nextTick = Long.MAX_VALUE;
 
         /**
-         * The number of events processed. Together with {@link #sent}, it measures the load on an
-         * idle member.
+         * The number of protocol events that this process has handled. Tests add this number to
+         * {@link #sent} to measure the load on an idle member.
          */
         long steps;
 
@@ -302,7 +308,7 @@ final class Simulation {
         addTrace("VIOLATION " + line);
     }
 
-    // Machines
+    // The following methods add hosts and control their agent processes.
 
     Machine add(String name, String nodeName) {
         var machine = new Machine(name, nodeName, machines.size());
@@ -397,8 +403,8 @@ final class Simulation {
             return;
         }
         machine.left = true;
-        // The node notifies only its neighbors. If none of them is reachable, no process learns
-        // that it left.
+        // A leaving node notifies only its neighbors. If it cannot reach any neighbor, no other
+        // process learns that the node has left.
         Set<UUID> neighbors = Neighbors.of(process.id, process.table.all()).all().keySet();
         boolean isHeard =
                 reachable(process).stream().anyMatch(other -> neighbors.contains(other.id));
@@ -414,7 +420,7 @@ final class Simulation {
                 });
     }
 
-    // Network
+    // The following methods simulate the network.
 
     void loss(int percent) {
         loss = percent;
@@ -614,13 +620,14 @@ final class Simulation {
         }
     }
 
-    // Invariants
+    // The following methods check the invariants of the protocol.
 
     /** Checks the changes in a node's member table for incorrect failure detections. */
     private void checkDetections(Process observer) {
         for (MemberRecord member : observer.table.all()) {
             State before = observer.lastSeenStates.put(member.name(), member.state());
-            // A node that does not know a member yet must accept the state that others report.
+            // Check only changes to FAILED. Skip a member that the observer has just learned
+            // about, because the observer has to accept the state that others report for it.
             if (before == null || before == member.state() || member.state() != State.FAILED) {
                 continue;
             }
@@ -636,7 +643,8 @@ final class Simulation {
     private void checkDetection(Process observer, Process subject) {
         Long last = observer.lastHeardAt.get(subject.id);
         if (last == null) {
-            return; // The observer only has a second-hand report, which will soon be refuted.
+            return; // The observer relied on another member's report, which the subject will
+                    // refute.
         }
         if (now - Math.max(subject.resumed, healedAt) < REFUTATION_DELAY_MILLIS) {
             return; // The subject was just frozen or partitioned, and its refutation is still in
@@ -646,8 +654,9 @@ final class Simulation {
         String description =
                 "%s marked live node %s as failed, %d ms after its last message"
                         .formatted(observer.machine, subject.machine, silent);
-        // The last message may have been queued while the observer was frozen, so check the link
-        // too.
+        // A recent message alone does not prove that the subject is reachable, because the message
+        // may have been queued while the observer was frozen. Therefore also check that the link
+        // works in both directions.
         if (silent < RECENT_CONTACT_MILLIS
                 && canSend(subject.machine, observer.machine)
                 && canSend(observer.machine, subject.machine)) {
@@ -657,8 +666,9 @@ final class Simulation {
         if (now - observer.lastHeardAny > ISOLATION_THRESHOLD_MILLIS && isDeaf(observer.machine)) {
             return;
         }
-        // Ignore nodes that have just started, because the observer does not know them yet. Also
-        // ignore nodes that have just resumed, because they have not responded yet.
+        // Count the other nodes that can reach the subject. Skip nodes that have just started,
+        // because the observer does not know them yet. Also skip nodes that have just resumed,
+        // because they have not responded yet.
         int reachingCount = 0;
         int all = 0;
         for (Machine machine : machines.values()) {
@@ -703,8 +713,9 @@ final class Simulation {
     }
 
     /**
-     * Returns null if the observer sees the subject in the expected state or is not running, and
-     * otherwise a description of the mismatch.
+     * Compares the observer's view of the subject with the expected state, and returns a
+     * description of the mismatch. Returns null if the states match or if the observer is not
+     * running.
      */
     @Nullable String describeMismatch(Machine observer, Machine subject, @Nullable State expected) {
         Process process = observer.process;
@@ -717,7 +728,11 @@ final class Simulation {
                 : "%s sees %s %s, not %s".formatted(observer, subject, seen, expected);
     }
 
-    /** Checks that every running node that is not frozen knows the true state of each subject. */
+    /**
+     * Checks that every responsive node knows the true state of each subject. A subject is skipped
+     * if it stopped because of a name conflict, or if no running process could have observed its
+     * exit.
+     */
     void checkAgreement(Collection<Machine> subjects) {
         for (Machine observer : machines.values()) {
             if (!observer.isResponsive()) {

@@ -85,8 +85,9 @@ class SimulationTest {
     }
 
     /**
-     * Starts a cluster within 20 seconds and returns the idle load per member. Also checks that a
-     * killed agent and a powered-off host are detected.
+     * Returns the number of events and messages that one member of an idle cluster handles per
+     * second. The members are started one by one over 20 seconds. Also checks that the cluster
+     * detects a killed agent and a powered-off host.
      */
     private static double inputsAndMessagesPerSecond(int members) {
         var simulation = new Simulation(1, false);

@@ -106,8 +106,8 @@ class FairnessTest {
     }
 
     /**
-     * Each flooding connection sends 30 seconds of work. That exceeds the other client's timeout,
-     * so the test fails without fair scheduling.
+     * Each flooding connection sends requests that take 30 seconds in total. Without fair
+     * scheduling, the other client would wait behind them and time out.
      */
     @Test
     void servesOtherClientWhileConnectionsKeepSendingInput() throws IOException {
@@ -128,8 +128,8 @@ class FairnessTest {
     }
 
     /**
-     * The flood gives each selector 30 seconds of work. That exceeds the other client's timeout, so
-     * the test fails without fair scheduling.
+     * The flood keeps each selector thread busy for 30 seconds. Without fair scheduling, the other
+     * client would wait behind the flood and time out.
      */
     @Test
     void servesOtherClientWhileManyConnectionsAreReady() throws IOException {

@@ -25,7 +25,10 @@ import registry.server.acl.AclEndpoint;
 final class FakeServers implements ServerClient {
     final AtomicLong index = new AtomicLong(7);
 
-    /** The index that each pending blocking query waits on, by thread. */
+    /**
+     * The pending blocking queries. The key is the waiting thread, and the value is the index that
+     * its query waits on.
+     */
     final Map<Thread, Long> blocked = new ConcurrentHashMap<>();
 
     final List<ServerRequest> requests = new CopyOnWriteArrayList<>();
@@ -37,7 +40,10 @@ final class FakeServers implements ServerClient {
     volatile boolean recording = true;
     volatile boolean aclEnabled = true;
 
-    /** Whether non-blocking reads must also wait. */
+    /**
+     * Whether to simulate busy servers. If true, even non-blocking reads wait until the index
+     * changes.
+     */
     volatile boolean busy;
 
     /** Increments the index and wakes all blocking queries. */

@@ -168,8 +168,8 @@ class LimitsTest {
                 Wire wire = many.wire();
                 wires.add(wire);
                 wire.send(large);
-                // The headers are incomplete, so the server responds only if it rejects the
-                // request for exceeding the quota.
+                // The request headers are incomplete, so the server normally keeps waiting. It
+                // responds only when the headers exceed its memory quota.
                 wire.socket.setSoTimeout(200);
                 try {
                     status = wire.response().status();
@@ -226,7 +226,10 @@ class LimitsTest {
         }
     }
 
-    /** The client must not have to upload the body before it learns that its token is unknown. */
+    /**
+     * The agent must deny a request with an unknown token without waiting for the client to upload
+     * the body.
+     */
     @Test
     void deniesUnknownTokenBeforeReadingLargeBody() throws IOException {
         try (var guarded = TestApi.start("{\"acl\": {\"enabled\": true}}")) {

@@ -94,7 +94,10 @@ class ParserComplexityTest {
         void read(String text) throws Exception;
     }
 
-    /** A parser and a generator that repeats a pattern to build its input. */
+    /**
+     * A test case for one parser. The {@code text} function builds the parser's input by repeating
+     * a pattern a given number of times.
+     */
     private record Case(String name, int times, IntFunction<String> text, Reader reader) {
         static Stream<Case> of(String name, int times, List<String> units, Reader reader) {
             return units.stream()

@@ -380,16 +380,16 @@ class RoutePermissionsTest {
         String resource = need.split("[:_]")[0];
         String named =
                 Stream.of("agent", "event", "key", "node", "query", "service", "session")
-                        // Omit service:write, because it is an alternative to node:write for
-                        // deregistration.
+                        // When a write permission is under test, also withhold service:write.
+                        // Deregistration accepts it as an alternative to node:write.
                         .filter(each -> !need.endsWith("write") || !each.equals("service"))
                         .map(each -> each + "_prefix \"\" { policy = \"write\" }\n")
                         .collect(Collectors.joining());
         String others =
                 Stream.of("acl", "keyring", "operator")
                         .filter(each -> !each.equals(resource))
-                        // Omit acl:write for queries, because it also reveals all prepared
-                        // queries.
+                        // When a query permission is under test, also withhold acl:write, because
+                        // it grants access to all prepared queries.
                         .filter(each -> !each.equals("acl") || !resource.equals("query"))
                         .map(each -> each + " = \"write\"\n")
                         .collect(Collectors.joining());
@@ -691,8 +691,9 @@ class RoutePermissionsTest {
     }
 
     /**
-     * The header must not depend on whether a hidden name exists. Otherwise any token could
-     * enumerate key and service names letter by letter.
+     * The {@code X-Consul-Results-Filtered-By-ACLs} header must not reveal whether a hidden key or
+     * service exists. Otherwise any token could discover hidden names by guessing them letter by
+     * letter.
      */
     @Test
     void filteredHeaderDoesNotRevealHiddenNames() throws IOException {

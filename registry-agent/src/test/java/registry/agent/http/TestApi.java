@@ -44,7 +44,8 @@ final class TestApi implements AutoCloseable {
     /**
      * Creates the API without starting it.
      *
-     * @param serverClient the servers to use, or null for {@link #servers}
+     * @param serverClient the client through which the API calls the servers, or null to use the
+     *     fake in {@link #servers}
      */
     TestApi(AgentConfig config, ServerClient serverClient) throws IOException {
         ServerClient servers = serverClient == null ? this.servers : serverClient;

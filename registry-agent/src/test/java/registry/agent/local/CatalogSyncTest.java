@@ -209,8 +209,8 @@ class CatalogSyncTest {
     @Test
     void internalErrorForSomeServicesDoesNotBlockOthers() throws Exception {
         servers.failInternally("bad");
-        // Use more failing services than the agent pushes concurrently, so that the result does
-        // not depend on the push order.
+        // The 180 failing services far exceed the number of concurrent pushes. If an internal
+        // error stopped the sync, some good services would be skipped in almost any push order.
         Stream<String> ids =
                 IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
         open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
@@ -267,7 +267,8 @@ class CatalogSyncTest {
         LocalState state = open(files(service("good", "good")));
         state.onRejections(reported::set);
         state.addService(service("bad", "Bad one"), false);
-        // The background thread may see the rejection first, so wait for the listener.
+        // The anti-entropy thread may push the service first and call the listener after
+        // addService() has returned. Therefore wait for the listener to be called.
         await().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
         servers.rejectService("");
         state.addService(service("bad", "Bad one"), false);

@@ -266,8 +266,8 @@ class LocalStateTest {
         String[] all = {"alive", "alive@b", "alive@node", "ping", "ping@b"};
         assertThat(state.checks()).containsOnlyKeys(all);
 
-        // Two checks were defined with this ID, so the update applies to both. Otherwise one of
-        // them would expire even though its application sends updates.
+        // Two checks were defined with the ID "ping", so a TTL update for that ID applies to both.
+        // Otherwise "ping@b" would expire even though its application sends updates.
         state.updateTtl("ping", "passing", "");
         assertThat(state.checks().get("ping").status()).isEqualTo("passing");
         assertThat(state.checks().get("ping@b").status()).isEqualTo("passing");
@@ -345,7 +345,7 @@ class LocalStateTest {
     void defersSyncWhenOnlyOutputChanges() {
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
         state.updateTtl("a", "passing", "one");
-        // The first output is not deferred.
+        // The first output of a check is synced immediately. Only later changes are deferred.
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").get("a").output().equals("one"));
         long before = servers.callCount();
@@ -463,7 +463,7 @@ class LocalStateTest {
         await().atMost(20, SECONDS).until(() -> servers.services("n1").isEmpty());
     }
 
-    // Restarts
+    // The following tests cover agent restarts.
 
     @Test
     void restoresApiRegistrationsAndStateAfterRestart() throws Exception {
@@ -627,7 +627,7 @@ class LocalStateTest {
         assertThat(status("service:web")).isEqualTo("passing");
     }
 
-    // Reloads
+    // The following tests cover configuration reloads.
 
     @Test
     void reloadLeavesUnchangedDefinitionsRunning() throws Exception {

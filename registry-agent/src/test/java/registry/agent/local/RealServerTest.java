@@ -39,8 +39,8 @@ import registry.server.config.AclConfig;
 import registry.server.health.HealthEndpoint;
 
 /**
- * Tests local state against a real server that shares its process and database, as in a single-node
- * cluster.
+ * Tests the agent's local state against a real server. The agent and the server share one process
+ * and one database, as they do in a single-node cluster.
  */
 class RealServerTest {
     private static final Definitions FILES =

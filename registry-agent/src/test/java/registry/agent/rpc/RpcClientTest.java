@@ -238,8 +238,8 @@ class RpcClientTest {
         s1.leader = s2.address;
         s2.leader = s2.address;
         RpcClient client = client();
-        // Wait for the leader's status too, because the follower may be the first server to
-        // respond.
+        // The client may learn the leader's address from the follower before it has heard from the
+        // leader. Only the leader lists s2 as a peer, so wait for that list as well.
         await().until(() ->
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
         Future<ApiResponse> response = HeldReads.startRead(client, query(0));

@@ -12,7 +12,9 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
 
-/** A fake datacenter with one service, whose instances the test sets. */
+/**
+ * A fake datacenter that has a single service. Tests set the service's instances as a JSON string.
+ */
 final class Site implements ServerClient {
     final Map<String, Site> others = new LinkedHashMap<>();
     String instances = "[]";

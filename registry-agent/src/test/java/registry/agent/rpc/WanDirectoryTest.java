@@ -261,8 +261,8 @@ class WanDirectoryTest {
     }
 
     /**
-     * Incomplete discovery must be reported, because an undiscovered datacenter may have instances
-     * that the known datacenters lack.
+     * A query with {@code dc=any} must fail instead of returning no instances while a datacenter
+     * has not been discovered yet. That datacenter may have instances of the service.
      */
     @Test
     void reportsUndiscoveredDatacenterAsMissing() throws Exception {

@@ -94,7 +94,7 @@ class SnapshotSchedulerTest {
         assertThat(scheduler.saveIfDue()).isNull();
         now = now.plus(HOUR).minusSeconds(1);
         assertThat(scheduler.saveIfDue()).isNull();
-        // A new process, such as this one after a restart, continues the same schedule.
+        // A new scheduler, such as one created after a restart, continues the same schedule.
         assertThat(scheduler(store(30, dir, "")).saveIfDue()).isNull();
         now = now.plusSeconds(1);
         assertThat(scheduler(store(30, dir, "")).saveIfDue()).isEmpty();

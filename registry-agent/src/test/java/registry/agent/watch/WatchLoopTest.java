@@ -114,7 +114,8 @@ class WatchLoopTest {
                 .startsWith("/v1/catalog/services", "/v1/catalog/services?index=3");
     }
 
-    // The index of the event list uses all 64 bits.
+    // The test uses negative indexes because the index of the event list is an unsigned 64-bit
+    // value.
     @Test
     void handlesEachNewEventOnceAndSkipsPastEvents() throws InterruptedException {
         agent.set(-3, 200, "[{\"ID\":\"a\"}]");

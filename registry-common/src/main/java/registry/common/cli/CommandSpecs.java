@@ -46,10 +46,11 @@ public final class CommandSpecs {
     private record Command(String arguments, String description, String body) {}
 
     /**
-     * Reads the commands of a program.
+     * Reads the commands of a program from its {@code commands.txt}.
      *
-     * @param commonFlagSet the {@code +SET} of common flags. Help texts list these flags in a
-     *     separate section, whose title is the description of the set.
+     * @param commonFlagSet the name of the flag set that contains the common flags, such as {@code
+     *     +agent}. Help texts list these flags in a separate section. The description of the flag
+     *     set is the title of that section.
      */
     public CommandSpecs(Class<?> program, String commonFlagSet) {
         this.commonFlagSet = commonFlagSet;
@@ -228,7 +229,11 @@ public final class CommandSpecs {
                         helpHint(program + " " + name));
     }
 
-    /** Returns the message for invalid flags. As in Go, the error is followed by "Usage:". */
+    /**
+     * Returns the message to print for invalid flags. It contains the error, a usage synopsis, the
+     * flag that the user probably meant (if any), and a hint to use {@code -h}. As in Go's flag
+     * package, a "Usage:" line directly follows the error.
+     */
     public String flagError(String program, String name, Flags.UsageException error) {
         return "%s\nUsage:\n  %s %s\n%s%s"
                 .formatted(
@@ -264,7 +269,11 @@ public final class CommandSpecs {
         return "Usage: " + program + " " + synopsis(name);
     }
 
-    /** Returns a hint to run the given command, such as "registry kv", with {@code -h}. */
+    /**
+     * Returns a help hint such as {@code Run "registry kv -h" for help.}
+     *
+     * @param command the command, including the program name
+     */
     public static String helpHint(String command) {
         return "Run \"%s -h\" for help.".formatted(command);
     }

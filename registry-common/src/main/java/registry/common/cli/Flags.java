@@ -64,10 +64,11 @@ public final class Flags {
     }
 
     /**
-     * Defines the flags.
+     * Creates a parser for the given flags.
      *
-     * @param options one line per flag: {@code -name=<value> Description.} with a placeholder as
-     *     described in {@link Flag}, or {@code -name Description.} for a boolean flag
+     * @param options the flag definitions, one per line. A boolean flag is written as {@code -name
+     *     Description.} Any other flag is written as {@code -name=<value> Description.} See {@link
+     *     Flag} for the supported value placeholders.
      */
     Flags(String options) {
         options.lines()

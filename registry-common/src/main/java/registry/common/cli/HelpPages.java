@@ -39,7 +39,10 @@ public record HelpPages(Class<?> program, String name, CommandSpecs commands) {
         return text.toString();
     }
 
-    /** Escapes a line for roff, where a leading dot would start a request. */
+    /**
+     * Escapes a line for roff, the markup language of manual pages. A leading dot is also escaped,
+     * because roff would read the line as a formatting command.
+     */
     private static String escape(String text) {
         String escaped =
                 text.replace("\\", "\\e")

@@ -22,8 +22,8 @@ public final class SpellingSuggestions {
     }
 
     /**
-     * Counts the insertions, deletions, substitutions and swaps of adjacent letters between two
-     * words.
+     * Returns the edit distance between two words. Inserting, deleting or replacing a letter counts
+     * as one edit, and so does swapping two adjacent letters.
      */
     private static int distance(String one, String other) {
         int[][] steps = new int[one.length() + 1][other.length() + 1];

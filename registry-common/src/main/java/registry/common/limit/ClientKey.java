@@ -24,7 +24,7 @@ public final class ClientKey {
         try {
             return InetAddress.getByAddress(address);
         } catch (UnknownHostException e) {
-            throw new IllegalStateException(e); // The address has a valid length.
+            throw new IllegalStateException(e); // Cannot happen: the length is valid.
         }
     }
 

@@ -11,8 +11,9 @@ import registry.api.ApiException;
 
 /**
  * Limits the concurrent use of a resource, both in total and for each client (see {@link
- * ClientKey}). A client at its limit has to wait, which provides backpressure. The constants are
- * the quotas of this process. This class is thread-safe.
+ * ClientKey}). When a limit is reached, {@code acquire} blocks to apply backpressure, and {@code
+ * tryAcquire} fails immediately. The public constants are process-wide quotas, one for each
+ * resource. This class is thread-safe.
  */
 public final class ClientQuota {
     private static final long EIGHTH_OF_HEAP = Runtime.getRuntime().maxMemory() / 8;
@@ -38,7 +39,10 @@ public final class ClientQuota {
     /** Limits the total size of unusually large request headers, in bytes. */
     public static final ClientQuota HTTP_HEADERS = quarterPerClient(EIGHTH_OF_HEAP / 2);
 
-    /** Limits the total size of the large bodies of HTTP requests in progress, in bytes. */
+    /**
+     * Limits the total size, in bytes, of large HTTP request bodies. A body counts against the
+     * quota until its request completes.
+     */
     public static final ClientQuota HTTP_BODIES =
             quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
 
@@ -50,23 +54,25 @@ public final class ClientQuota {
             new ClientQuota(Integer.MAX_VALUE, HALF_OF_CPUS);
 
     /**
-     * Limits the number of concurrent expensive reads. An agent and all applications that use it
-     * count as one client.
+     * Limits the number of concurrent expensive reads, both in total and for each agent. All reads
+     * that arrive through the same agent share one per-client limit.
      */
     public static final ClientQuota LONG_READS =
             new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
     /**
-     * Limits the number of blocking queries on the server RPC port. An agent and all applications
-     * that use it count as one client.
+     * Limits the number of blocking queries on the server RPC port. The per-client limit applies to
+     * each agent, and covers all queries that the agent forwards for its applications.
      */
     public static final ClientQuota RPC_READS =
             new ClientQuota(EIGHTH_OF_HEAP / BLOCKING_QUERY_BYTES, 12_000);
 
     /**
      * Limits the total size, in bytes, of the large requests that this agent is forwarding to
-     * servers. A server counts all requests from one agent against a single share of {@link
-     * #RPC_REQUESTS}. Without the limit on the agent, one HTTP client could use up that share and
+     * servers.
+     *
+     * <p>On a server, all requests from one agent share a single per-client limit of {@link
+     * #RPC_REQUESTS}. This quota keeps one HTTP client from exhausting that limit, which would
      * block the agent's connection to the server.
      */
     public static final ClientQuota FORWARDED_REQUESTS =
@@ -84,8 +90,9 @@ public final class ClientQuota {
             new ClientQuota(EIGHTH_OF_HEAP, Integer.MAX_VALUE);
 
     /**
-     * Limits the number of large responses that are being written on the server RPC port. Each
-     * agent's share equals the total limit of {@link #HTTP_RESPONSES}.
+     * Limits the number of large responses that are being written on the server RPC port. The limit
+     * for one agent is 16, which is the number of large responses that {@link #HTTP_RESPONSES} lets
+     * that agent write to its own clients.
      */
     public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 

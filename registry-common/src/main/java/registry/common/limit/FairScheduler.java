@@ -21,21 +21,22 @@ import org.jspecify.annotations.Nullable;
  * starves all other virtual threads. This class delays the tasks of such a client:
  *
  * <ol>
- *   <li>Initially, tasks start immediately.
- *   <li>The client is paused when it has {@link #BATCH_SIZE} runnable threads. It is also paused
- *       when a periodic check finds that its runnable threads could occupy every carrier. New tasks
- *       of a paused client are queued.
- *   <li>When the client has fewer runnable threads than there are carriers, its next batch of tasks
- *       starts. After a slow batch, the batch size is reduced, because other threads may have to
- *       wait for a whole batch.
+ *   <li>Initially, a client's tasks start immediately.
+ *   <li>The client is paused when it has {@link #BATCH_SIZE} runnable threads. A periodic check
+ *       also pauses the client if it has at least as many runnable threads as there are carriers.
+ *       While the client is paused, its new tasks are queued.
+ *   <li>When the client has fewer runnable threads than there are carriers, the next batch of its
+ *       queued tasks starts.
+ *   <li>If a batch was slow, the next batch is smaller. This limits the delay for other threads,
+ *       which may have to wait until a whole batch has run.
  * </ol>
  *
- * <p>Waiting threads, such as those in a Raft write or a blocking query, are not runnable and do
- * not count. Tasks are delayed but never rejected, so callers must limit the number of tasks that
- * they submit. This class is thread-safe.
+ * <p>Threads that are waiting, for example for a Raft write or in a blocking query, are not
+ * runnable and are not counted. Tasks are delayed but never rejected, so callers must limit the
+ * number of tasks that they submit. This class is thread-safe.
  */
 public final class FairScheduler {
-    /** The scheduler for the requests of this process. */
+    /** The process-wide scheduler for incoming HTTP and RPC requests. */
     public static final FairScheduler REQUESTS =
             new FairScheduler(
                     Math.max(2, Runtime.getRuntime().availableProcessors()),
@@ -64,10 +65,10 @@ public final class FairScheduler {
     /**
      * Creates a scheduler.
      *
-     * @param carriers the parallelism of the virtual thread scheduler
-     * @param maxPauseNanos the time after which the next batch starts even if the previous one is
-     *     still running. This limit is needed because a thread that is stuck in file I/O appears
-     *     runnable and would otherwise keep its client paused forever.
+     * @param carriers the number of carrier threads of the virtual thread scheduler
+     * @param maxPauseNanos the longest time for which a client stays paused. After this time, its
+     *     next batch starts even if the previous batch is still running. A thread that is stuck in
+     *     file I/O appears runnable, so without this limit it could keep its client paused forever.
      */
     FairScheduler(int carriers, long maxPauseNanos) {
         this.carriers = carriers;
@@ -86,10 +87,11 @@ public final class FairScheduler {
     }
 
     /**
-     * Wakes a parked thread when it is the client's turn. Does not block.
+     * Schedules the wake-up of a parked thread. If the client is paused, the wake-up is queued like
+     * a new task. Otherwise it runs immediately. Does not block.
      *
-     * @param client see {@link ClientKey#key}
-     * @param wakeUp unparks {@code thread}; must not block or throw
+     * @param client identifies the client; see {@link ClientKey#key}
+     * @param wakeUp an action that unparks {@code thread}; must not block or throw
      */
     public void resume(Object client, Thread thread, Runnable wakeUp) {
         submit(client, new ParkedThread(thread, wakeUp));
@@ -101,7 +103,10 @@ public final class FairScheduler {
         }
     }
 
-    /** Returns true if the task may start now, and otherwise queues it. */
+    /**
+     * Registers a task and returns whether the caller should start it now. If the client is paused,
+     * the task is queued and this method returns false.
+     */
     private synchronized boolean admit(Object key, Task task) {
         if (clients.isEmpty()) {
             wakeChecker();
@@ -126,8 +131,8 @@ public final class FairScheduler {
 
     private void runChecks() {
         while (true) {
-            // Wait until there is a client. Then wait for a full interval before the check, so
-            // that the client's first task has time to complete.
+            // Park until a client submits a task. Then sleep for one interval before checking, so
+            // that the task has time to complete.
             while (isIdle()) {
                 LockSupport.park();
             }
@@ -145,7 +150,11 @@ public final class FairScheduler {
         return clients.values().stream().anyMatch(client -> client.paused);
     }
 
-    /** Pauses and resumes clients, and returns the tasks that may start now. */
+    /**
+     * Runs the periodic check. Pauses each client that has at least as many runnable threads as
+     * there are carriers, and admits the next batch of every other client. Returns the admitted
+     * tasks, which the caller must start.
+     */
     private synchronized List<Task> check() {
         var admitted = new ArrayList<Task>();
         for (Client client : clients.values()) {
@@ -169,7 +178,10 @@ public final class FairScheduler {
         private boolean paused;
         private long pausedAtNanos;
 
-        /** Forgets the tasks that have completed or are waiting, and counts the rest. */
+        /**
+         * Returns the number of started tasks that are still runnable. Tasks that have completed or
+         * are waiting are removed from {@code started}.
+         */
         int countRunnable() {
             started.removeIf(task -> !task.isRunnable());
             return started.size();

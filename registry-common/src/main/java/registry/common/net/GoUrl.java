@@ -11,9 +11,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A URL as Go's {@code net/url} parses it and Go's HTTP client sends it. Go accepts more than
- * {@link URI}: for example {@code http://[127.0.0.1]/}, {@code http://:8500/}, and any printable
- * character in the path and query.
+ * A URL that is parsed with the rules of Go's {@code net/url} package and formatted for requests in
+ * the same way as by Go's HTTP client. Go accepts URLs that {@link URI} rejects or misreads, such
+ * as {@code http://[127.0.0.1]/} and {@code http://:8500/}. It also allows any printable character
+ * in the path and query.
  *
  * @param scheme the scheme in lower case, or an empty string for a relative reference
  * @param userInfo the user information as it was written, or null
@@ -42,8 +43,9 @@ public record GoUrl(
             Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
 
     /**
-     * Matches the password in a URL, even if the password contains an unescaped slash. The port in
-     * {@code host:port/path@x} is not mistaken for a password.
+     * Matches the password in a URL, even if the password contains an unescaped slash. Digits that
+     * are directly followed by a slash, as in {@code host:8500/path@x}, are taken to be a port and
+     * not the start of a password.
      */
     private static final Pattern PASSWORD =
             Pattern.compile("(?s)^((?:[^/:]*://)?+[^/?#:]*:)(?:[^/?#]*|(?![0-9]+[/?#]).*)@");
@@ -93,7 +95,8 @@ public record GoUrl(
     }
 
     /**
-     * Returns the path unchanged if all its characters are allowed, and otherwise encodes it again.
+     * Returns the percent-encoded form of a path. A path that contains only allowed characters is
+     * returned unchanged. Any other path is decoded and then encoded again.
      */
     private static String escaped(String path) {
         return path.chars().allMatch(c -> PercentEncoding.isPlain(c, ALLOWED_IN_PATHS))
@@ -112,8 +115,8 @@ public record GoUrl(
     }
 
     /**
-     * Returns the host name or the IP address without brackets. An empty string means the local
-     * host.
+     * Returns the host name or IP address. An IPv6 address is returned without brackets. If the URL
+     * has no host, the result is an empty string, which refers to the local host.
      */
     public String host() {
         String host = part(1);

@@ -16,8 +16,9 @@ public final class IpAddresses {
     private IpAddresses() {}
 
     /**
-     * Returns whether the string is an IPv4 address with four parts. The shorter forms of {@code
-     * inet_aton} are not accepted.
+     * Returns whether the string is an IPv4 address with four parts. An IPv4-mapped address such as
+     * {@code ::ffff:10.0.0.1} is accepted too. The shorter forms of {@code inet_aton}, such as
+     * {@code 10.1}, are not accepted.
      */
     public static boolean isV4(String text) {
         return text.chars().filter(c -> c == '.').count() == 3 && parses(text, Inet4Address.class);

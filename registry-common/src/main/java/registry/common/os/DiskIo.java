@@ -67,7 +67,10 @@ public final class DiskIo {
         }
     }
 
-    /** Runs an action in the same way as {@link #call}. */
+    /**
+     * Runs an action on a platform thread and waits for it to complete. See {@link #call} for
+     * details.
+     */
     public static <E extends Exception> void run(Action<E> action) throws E {
         DiskIo.<Boolean, E>call(() -> {
             action.run();

@@ -100,7 +100,10 @@ public final class DurableFiles {
         return Files.newInputStream(file);
     }
 
-    /** Returns an error message that names the file, if the exception has one, and the reason. */
+    /**
+     * Returns an error message for an exception. If the exception refers to a file, the message has
+     * the form {@code path: reason}. Otherwise it contains only the reason.
+     */
     public static String explain(Exception cause) {
         return cause instanceof FileSystemException e && e.getFile() != null
                 ? e.getFile() + ": " + reason(e)
@@ -108,8 +111,10 @@ public final class DurableFiles {
     }
 
     /**
-     * Returns the reason for a failure. The file name of a {@code FileSystemException} is left out,
-     * unless that exception is wrapped in an {@code UncheckedIOException}.
+     * Returns the reason for a failure, such as "permission denied". For a {@code
+     * FileSystemException}, the reason normally omits the file name. An {@code
+     * UncheckedIOException} is unwrapped and passed to {@code explain}, so the result may include
+     * the file name.
      */
     public static String reason(Exception cause) {
         return switch (cause) {

@@ -22,9 +22,9 @@ public final class FileDescriptorLimit {
     private FileDescriptorLimit() {}
 
     /**
-     * Returns the connection limit of one port.
+     * Returns the number of file descriptors that the connections of one port may use.
      *
-     * @param sixteenths the port's share of the available descriptors, in sixteenths
+     * @param sixteenths the port's share of the unreserved descriptors. For example, 3 means 3/16.
      */
     public static int share(int sixteenths) {
         return Math.max(16, limit() - RESERVED) / 16 * sixteenths;

@@ -83,8 +83,9 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns the size of the live data after the last collection, as a percentage of {@link
-     * #max()}. Returns 0 without measuring if the heap usage is below a quarter of that maximum.
+     * Returns the size of the live data, as a percentage of {@link #max()}. The size is the one
+     * measured by the last full collection. If the current heap usage is below a quarter of {@code
+     * max()}, this method skips the lookup and returns 0.
      */
     public int percent() {
         if (used.getAsLong() < max / 4) {

@@ -41,17 +41,18 @@ public final class HostEnvironment {
                 memory.write((command + rest).getBytes(ISO_8859_1));
             }
         } catch (IOException e) {
-            // These files exist only on Linux and may not be writable.
+            // Changing the name is best effort. The files in /proc exist only on Linux and may not
+            // be writable.
         }
     }
 
     /**
-     * Configures a child process with the environment and open file limit that the launcher was
-     * started with.
+     * Configures a child process to use the original environment and open file limit. These are the
+     * values from before the launcher script and the JVM changed them.
      */
     public static ProcessBuilder restore(ProcessBuilder process) {
         Map<String, String> environment = process.environment();
-        environment.remove("PWD"); // The launcher's shell sets PWD.
+        environment.remove("PWD"); // PWD was added by the launcher's shell.
         Map.copyOf(environment)
                 .forEach((name, value) -> {
                     if (name.startsWith(SAVED_VARIABLE_PREFIX)) {

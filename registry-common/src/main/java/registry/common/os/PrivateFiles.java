@@ -12,7 +12,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
 /**
- * Creates files and directories that only their owner can access. Use it to store tokens and keys.
+ * Creates files and directories that only their owner can access. Use this class for files that
+ * contain tokens or keys.
  */
 public final class PrivateFiles {
     public static final FileAttribute<?> OWNER_ONLY =

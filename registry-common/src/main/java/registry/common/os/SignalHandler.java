@@ -18,16 +18,18 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SignalHandler {
     /**
-     * The signals that the JVM does not handle if the process started with them ignored. This
-     * happens under {@code nohup} and in a script's background job. The JVM then records a new
-     * handler but does not register it with the kernel.
+     * The signals that the JVM leaves ignored if they were ignored when the process started. For
+     * example, {@code nohup} ignores SIGHUP, and a shell script ignores SIGINT for its background
+     * jobs. The JVM accepts a new handler for such a signal but does not register that handler with
+     * the kernel.
      */
     private static final Set<String> LEFT_IGNORED = Set.of("HUP", "INT", "TERM");
 
     /**
-     * A spare signal that is ignored by default. To handle a signal in {@link #LEFT_IGNORED}, this
-     * class temporarily installs the handler for the spare signal and copies the resulting kernel
-     * disposition.
+     * An otherwise unused signal that is ignored by default. It is used to enable a signal in
+     * {@link #LEFT_IGNORED}. This class temporarily installs the handler for the spare signal,
+     * which makes the JVM register it with the kernel. The class then copies that registration to
+     * the ignored signal with {@code sigaction}.
      */
     private static final String SPARE = "URG";
 
@@ -38,7 +40,8 @@ public final class SignalHandler {
 
     /**
      * Runs {@code action} on a JVM thread whenever the signal arrives, even if the signal was
-     * ignored at startup. Signals that arrive before the next run starts are coalesced.
+     * ignored at startup. Runs never overlap. Signals that arrive while the action is running are
+     * coalesced into one more run.
      *
      * @param signal the name without the SIG prefix, such as {@code HUP}
      * @throws ReflectiveOperationException if the JVM cannot handle the signal

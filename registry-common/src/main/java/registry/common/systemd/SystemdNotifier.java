@@ -89,9 +89,12 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Reports readiness on the first call, and again on each call until the report has been sent.
-     * Later calls send a watchdog keep-alive if more than a third of the {@link #watchdog} timeout
-     * has passed since the last one. Call this method at least three times per watchdog timeout.
+     * Tells systemd that the service is alive. Call this method at least three times per {@link
+     * #watchdog} timeout.
+     *
+     * <p>The first call sends {@code READY=1}. If sending fails, the next call retries. After that,
+     * a call sends a watchdog keep-alive if more than a third of the timeout has passed since the
+     * previous keep-alive.
      */
     public synchronized void alive() {
         long now = System.nanoTime();
@@ -147,8 +150,8 @@ public final class SystemdNotifier {
             MemorySegment.copy(address, 0, socketAddress, JAVA_BYTE, PATH_OFFSET, address.length);
             byte[] text = message.getBytes(StandardCharsets.UTF_8);
             MemorySegment body = arena.allocateFrom(JAVA_BYTE, text);
-            // The length of a path includes its terminating zero. An abstract name has no
-            // terminator.
+            // For a file system path, the address length includes the terminating NUL byte. An
+            // abstract socket name starts with a NUL byte and has no terminator.
             int length = PATH_OFFSET + address.length + (address[0] == 0 ? 0 : 1);
             long sent =
                     (long)

@@ -44,8 +44,8 @@ public final class ClientTls {
     private final TlsFiles files;
 
     /**
-     * The configured files. If verification is enabled and no CA is configured, the system's CAs
-     * are added.
+     * The files to load. They equal {@code files}, except that the system's CAs are added if
+     * verification is enabled and no CA is configured.
      */
     private final TlsFiles effectiveFiles;
 
@@ -108,8 +108,10 @@ public final class ClientTls {
     }
 
     /**
-     * Returns the current content of the files, or the last valid content if they have become
-     * invalid.
+     * Returns the loaded certificates and keys. The files are read again if their modification
+     * times have changed. If the changed files are invalid, the previous result is returned.
+     *
+     * @throws IOException if the files are invalid and have never been loaded successfully
      */
     public TlsFiles.Loaded load() throws IOException {
         List<Optional<FileTime>> version =

@@ -56,12 +56,12 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * The content of the files.
+     * The result of loading the TLS files.
      *
      * @param certificate the local certificate, without its chain
-     * @param authority the trusted CA that signed the local certificate chain, or null if there is
-     *     none. Without a local certificate, every trusted CA qualifies. If several CAs qualify,
-     *     the one that expires last is chosen.
+     * @param authority the trusted CA that issued the local certificate chain, or null if no
+     *     trusted CA did. If there are several such CAs, this is the one that expires last. If
+     *     there is no local certificate, this is the trusted CA that expires last.
      */
     public record Loaded(
             SSLContext context,
@@ -108,10 +108,11 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * Returns a copy that uses the system's CA certificates. They are taken from the first readable
-     * path among {@code SSL_CERT_FILE}, {@code SSL_CERT_DIR} and {@code SYSTEM_CA_BUNDLES}. Go
-     * reads the same two environment variables. Returns this object if a CA is already configured
-     * or none of the paths is readable.
+     * Returns a copy that trusts the system's CA certificates. As in Go, the environment variables
+     * {@code SSL_CERT_FILE} and {@code SSL_CERT_DIR} can specify their location. This method tries
+     * those two paths and then the paths in {@code SYSTEM_CA_BUNDLES}, and uses the first one that
+     * is readable. Returns this object if a CA is already configured or none of the paths is
+     * readable.
      */
     TlsFiles orSystemCas() {
         return ca != null

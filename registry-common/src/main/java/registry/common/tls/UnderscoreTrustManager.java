@@ -11,8 +11,9 @@ import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
  * Verifies servers whose host name contains an underscore. The JDK rejects such names regardless of
- * the certificate, whereas Go accepts them. Chain validation, and the verification of all other
- * host names, are delegated to the JDK.
+ * the certificate, whereas Go accepts them. This class checks such a name only for {@code
+ * SSLSocket} connections. All other verification, including chain validation, is delegated to the
+ * JDK.
  */
 final class UnderscoreTrustManager extends X509ExtendedTrustManager {
     /** The type of a dNSName among the subject alternative names (RFC 5280, section 4.2.1.6). */

@@ -34,10 +34,10 @@ public final class BoundedCache<K, V> {
     }
 
     /**
-     * Adds or replaces an entry. An entry that is larger than the whole cache is not stored, but
-     * the previous entry for its key is still removed.
+     * Adds or replaces an entry. If the new entry is larger than the whole cache, it is not stored,
+     * and any existing entry for the key is removed.
      *
-     * @param contentBytes the memory that the key and the value retain together
+     * @param contentBytes the combined memory size of the key and the value, in bytes
      */
     public synchronized void put(K key, V value, long contentBytes) {
         var added = new Entry<>(value, contentBytes + ENTRY_OVERHEAD_BYTES);

@@ -80,7 +80,9 @@ class FairSchedulerTest {
     @Test
     void pausesClientThatOccupiesEveryCarrier() {
         submit("flooder", CARRIERS);
-        // Each probe completes immediately, so the batch never fills up.
+        // Submit one task at a time until a task is queued instead of started. Each of these tasks
+        // completes immediately, so the client never reaches BATCH_SIZE runnable threads. Only the
+        // periodic check can therefore pause it.
         await().atMost(1, MINUTES)
                 .until(() -> {
                     started.clear();

@@ -69,7 +69,8 @@ class HeapMonitorTest {
 
     @Test
     void suggestedSettingIncludesYoungGeneration() {
-        // The young generation takes 24 MB of a 512 MB heap.
+        // An old generation of 488 MB needs a 512 MB heap, because the young generation takes 24
+        // MB.
         assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
         assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");
     }

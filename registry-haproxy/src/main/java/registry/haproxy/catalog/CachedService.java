@@ -25,47 +25,52 @@ import registry.haproxy.config.LogSanitizer;
  * The last known instances of one service, and the rules that decide which of them HAProxy serves.
  *
  * <p>Healthy instances are always served. An instance in maintenance is served as draining until
- * the service's {@code drain} time has passed. When a response contains no healthy or draining
- * instance, the previous instances are kept for up to the {@code on_empty} time, according to these
- * rules:
+ * the service's {@code drain} time has passed.
+ *
+ * <p>If a response contains no healthy or draining instance, the previous instances may stay in
+ * service for up to the {@code on_empty} time. The following rules decide which of them are kept:
  *
  * <ol>
  *   <li>An instance that is still registered but failing is kept.
- *   <li>If the index has gone backward, the registry has probably lost data, so instances that are
- *       missing from the response are kept too.
- *   <li>Otherwise, a response without any matching instance means that the instances were
- *       deregistered. They are kept only for a short grace period.
- *   <li>An instance that no longer matches the selectors, or whose address now belongs to another
- *       service, is dropped immediately.
+ *   <li>If the response's index is lower than the previous one, the registry has probably lost
+ *       data. Instances that are missing from the response are then kept too.
+ *   <li>If the index has not gone backward and the response has no failing instance either, the
+ *       instances were deregistered. They are kept only for a short grace period.
+ *   <li>An instance is dropped immediately if it no longer matches the service's selectors, or if
+ *       another service now uses its address.
  * </ol>
  *
- * <p>Not thread-safe.
+ * <p>This class is not thread-safe.
  */
 final class CachedService {
     /**
-     * How long the last instances are still served after they are deregistered. Instances that
-     * disappear within this period are treated as having disappeared together, because a mass
-     * deregistration usually spans several responses.
+     * How long the last instances of a service are still served after they are deregistered.
+     *
+     * <p>A mass deregistration usually spans several responses. When the service becomes empty, the
+     * instances that disappeared during the preceding period of this length therefore also count as
+     * its last instances.
      */
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * A marker for probable data loss. It is stored as the index when a response has a lower index
-     * than the previous one and no healthy or draining instance. As an unsigned number, the marker
-     * is higher than any real index. The index of each later empty response therefore also appears
-     * to go backward, and that response is not mistaken for a deregistration.
+     * The value of {@code index} after the registry has probably lost data. It is set when a
+     * response has no healthy or draining instance and its index is lower than the previous one.
+     *
+     * <p>Indexes are compared as unsigned numbers, so this value is higher than any real index.
+     * Each later empty response therefore also counts as data loss and is not mistaken for a
+     * deregistration.
      */
     private static final long DATA_LOST_INDEX = -1;
 
     /**
-     * The query and the settings that produced these instances. A different value indicates a
-     * configuration change.
+     * A fingerprint of the health query and the service settings that produced these instances. If
+     * the current configuration has a different fingerprint, this entry does not apply to it.
      */
     final String query;
 
     /**
-     * The service configuration with which this entry was last looked up, or null before the first
-     * lookup.
+     * The service configuration from the most recent lookup of this entry in {@code DesiredState},
+     * or null before the first lookup.
      */
     @Nullable ServiceConfig service;
 
@@ -94,7 +99,10 @@ final class CachedService {
         this.restored = restored;
     }
 
-    /** Applies a response from the registry, and returns whether it is the first since startup. */
+    /**
+     * Updates the instances from a health response. Returns true if this is the first response that
+     * this entry has received. Instances that were restored from disk do not count as a response.
+     */
     boolean applyResponse(HealthResponse response, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
         if (emptySince == null) {
@@ -148,9 +156,14 @@ final class CachedService {
     }
 
     /**
-     * Drops the last known addresses that now belong to {@code other}, and returns whether any were
-     * dropped. Does nothing unless this service has no healthy or draining instance, {@code other}
-     * has at least one, and the two have different service names.
+     * Drops the last known instances whose addresses are now used by the service {@code other}, and
+     * returns whether any were dropped. Instances are dropped only if all of these conditions hold:
+     *
+     * <ul>
+     *   <li>This service has no healthy or draining instance.
+     *   <li>{@code other} has at least one healthy or draining instance.
+     *   <li>The two services have different names in the catalog.
+     * </ul>
      */
     boolean dropAddressesUsedBy(CachedService other) {
         return emptySince != null
@@ -188,7 +201,10 @@ final class CachedService {
         return lastResponseAt != null || error != null;
     }
 
-    /** Returns the last known instances, including those that have finished draining. */
+    /**
+     * Returns the last known instances. Unlike {@code instances}, this method also returns draining
+     * instances whose drain time has passed.
+     */
     List<DesiredServer> lastGood() {
         return lastGood;
     }

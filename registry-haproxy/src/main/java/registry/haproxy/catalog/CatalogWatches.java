@@ -50,8 +50,10 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * Watches exactly the services of {@code config}. The watches of unchanged services keep
-     * running, because reading thousands of instances again would delay changes.
+     * Starts and stops watches so that they match the services in {@code config}. The watch of an
+     * unchanged service keeps running, because restarting it could read thousands of instances
+     * again and delay updates. If the settings for connecting to the agents have changed, all
+     * watches are restarted.
      */
     public synchronized void watch(ControllerConfig config) {
         List<?> settings =

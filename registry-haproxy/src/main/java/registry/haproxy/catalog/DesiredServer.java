@@ -3,12 +3,12 @@ package registry.haproxy.catalog;
 /**
  * An instance that HAProxy should serve.
  *
- * @param weight the registered weight, or HAProxy's weight (0 to 256) once {@link ServerWeights}
- *     has converted it
- * @param draining whether the instance finishes its requests and receives no new ones
- * @param name {@code node/id} as registered, made printable; for display only
- * @param subset the position of the instance's subset in the service's {@code split}, starting at
- *     1, or {@link #NO_SUBSET}
+ * @param weight the weight of the instance. This is initially the registered weight. {@link
+ *     ServerWeights} converts it to an HAProxy weight from 0 to 256.
+ * @param draining whether the instance should finish its current requests and receive no new ones
+ * @param name the node name and service ID in the form {@code node/id}, escaped for display
+ * @param subset the 1-based position of the instance's subset in the service's {@code split}, or
+ *     {@link #NO_SUBSET} if the instance matches no subset
  */
 public record DesiredServer(
         Endpoint endpoint, int weight, boolean draining, String name, int subset) {

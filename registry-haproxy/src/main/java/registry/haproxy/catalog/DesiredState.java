@@ -45,10 +45,11 @@ public final class DesiredState {
      *
      * @param lastResponseAt the time of the last response, or null if there has been none since
      *     startup
-     * @param error the error of the last query or a warning about lost data; null if there is
-     *     neither
-     * @param stale whether the instances come from an earlier response, because the registry
-     *     reports no healthy instance or has not responded since startup
+     * @param error the error of the last query, or a warning that the registry may have lost data.
+     *     Null if neither applies.
+     * @param stale whether {@code instances} holds the last known instances instead of current
+     *     ones. This happens if the registry reports no healthy instance, or if it has not
+     *     responded since startup.
      */
     public record View(
             List<DesiredServer> instances,
@@ -140,8 +141,10 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the instances to serve, like {@link #instances(ServiceConfig)}, with weights that
-     * preserve the percentages of a split while some instances are down.
+     * Returns the instances to serve, like {@link #instances(ServiceConfig)}, but takes into
+     * account which instances are down in HAProxy. The weights are chosen so that each subset of a
+     * {@code split} still receives its configured percentage, as long as one of its instances is
+     * up.
      *
      * @param isUp whether HAProxy can currently send requests to an address
      */
@@ -207,8 +210,8 @@ public final class DesiredState {
 
     /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */
     public void save() throws IOException {
-        // Only toJson() holds the lock. Holding it during the fsync would delay updates from the
-        // registry.
+        // This method is not synchronized, because holding the lock during the fsync would delay
+        // updates from the registry. The lock is held only while toJson() takes a snapshot.
         AtomicFile.write(file, Json.write(toJson()));
     }
 
@@ -234,9 +237,9 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the cache entry for the service. If there is none, or it was created for a different
-     * query, returns a new empty entry without storing it. The stored entry is kept because {@code
-     * service} may come from an outdated configuration.
+     * Returns the cache entry for the service. If there is no entry, or the entry was created for a
+     * different query, this method returns a new, empty entry and does not store it. It never
+     * replaces the stored entry, because the caller may be using an outdated configuration.
      */
     @GuardedBy("this")
     private CachedService entryFor(ServiceConfig service) {

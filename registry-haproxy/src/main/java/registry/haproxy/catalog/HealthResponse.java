@@ -92,9 +92,10 @@ public record HealthResponse(
     }
 
     /**
-     * Classifies the entries of a response by what HAProxy should do with them.
+     * Sorts the entries of a health response into instances to serve, failing instances, unselected
+     * instances and skipped instances.
      *
-     * @param resolved the current address of each host name that has one
+     * @param resolved the IP address of each host name that has been resolved
      */
     static HealthResponse of(
             List<JsonNode> entries, ServiceConfig service, Map<String, InetAddress> resolved) {
@@ -123,8 +124,8 @@ public record HealthResponse(
                     }
                 }
             } catch (IllegalArgumentException e) {
-                // Report an invalid registration only if the instance matches the service's meta
-                // selector.
+                // An unusable instance is reported as skipped only if it matches the service's
+                // meta selector. Otherwise it would not have been served anyway.
                 if (hasMeta(entry, service)) {
                     skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
                 }
@@ -149,10 +150,11 @@ public record HealthResponse(
     }
 
     /**
-     * Removes the standbys of a {@code single_writer} service from the entries. The result contains
-     * the writer, if there is one, and the invalid entries, so that the caller can report them as
-     * skipped. DNS results do not affect the choice of the writer, because they may differ between
-     * controllers on different hosts.
+     * Removes the standbys of a {@code single_writer} service, which are all valid entries other
+     * than the writer. Invalid entries are kept so that the caller can report them as skipped.
+     *
+     * <p>The writer is chosen without regard to whether its host name resolves. DNS results may
+     * differ between hosts, and all controllers must choose the same writer.
      */
     private static List<JsonNode> withoutStandbys(List<JsonNode> entries, ServiceConfig service) {
         Map<Boolean, List<JsonNode>> byValidity =
@@ -175,9 +177,9 @@ public record HealthResponse(
     }
 
     /**
-     * Returns the instance to serve when two have the same address, and records the other as
-     * skipped. Prefers {@code first}, except when {@code second} accepts requests and {@code first}
-     * does not.
+     * Chooses which of two instances with the same address to serve, and adds the other one to
+     * {@code skipped}. Returns {@code second} if only that instance accepts requests, and otherwise
+     * returns {@code first}.
      */
     private static DesiredServer resolveDuplicate(
             DesiredServer first, DesiredServer second, List<SkippedInstance> skipped) {
@@ -189,9 +191,10 @@ public record HealthResponse(
     }
 
     /**
-     * Returns a copy with every address in {@code all} added to {@link #unselected}.
+     * Returns a copy of this response in which {@link #unselected} also contains the addresses from
+     * {@code all}. Only the addresses of skipped instances are left out.
      *
-     * @param all the response to the same query without selectors
+     * @param all the response to the same query without the service's selectors
      */
     HealthResponse withUnselected(HealthResponse all) {
         Set<Endpoint> rest = new HashSet<>(unselected);
@@ -256,7 +259,10 @@ public record HealthResponse(
         return Optional.of(new DesiredServer(endpoint, weight, draining, name, subset));
     }
 
-    /** Returns the position of the first matching subset, as in {@link DesiredServer#subset}. */
+    /**
+     * Returns the 1-based position of the first subset in {@code split} that the entry matches, or
+     * {@code NO_SUBSET} if it matches none.
+     */
     private static int subset(JsonNode entry, List<Subset> split) {
         JsonNode instance = entry.path("Service");
         for (int i = 0; i < split.size(); i++) {

@@ -21,9 +21,10 @@ record InstanceAddress(String host, int port) {
             Pattern.compile("(?=.{1,254}$)([\\w-]{1,63}\\.)*[A-Za-z][\\w-]{0,62}\\.?");
 
     /**
-     * Reads the address of one entry of a health response.
+     * Returns the validated address and port of an entry in a health response.
      *
-     * @throws IllegalArgumentException with the reason, if the service cannot use the address
+     * @throws IllegalArgumentException if the address or port is invalid, or if the address is a
+     *     host name and the service does not allow host names. The message gives the reason.
      */
     static InstanceAddress of(JsonNode entry, ServiceConfig service) {
         int port = port(entry.path("Service"), service);
@@ -82,7 +83,8 @@ record InstanceAddress(String host, int port) {
             throw new IllegalArgumentException(
                     "host name " + LogSanitizer.quoted(host) + " has not been resolved");
         }
-        // With 0.0.0.0, HAProxy would connect to the address that the client connected to.
+        // HAProxy treats the server address 0.0.0.0 specially: it forwards each connection to the
+        // client's original destination address.
         if (address.isAnyLocalAddress() || address.isMulticastAddress()) {
             throw new IllegalArgumentException(
                     "address " + address.getHostAddress() + " is not a unicast address");

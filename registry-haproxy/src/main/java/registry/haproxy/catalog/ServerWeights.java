@@ -11,16 +11,18 @@ import registry.haproxy.config.ControllerConfig.Subset;
  * Converts registered weights and the percentages of a {@code split} to HAProxy's server weights,
  * which are integers from 0 to 256.
  *
- * <p>A split is implemented with weights in a single backend, so that percentages change without a
- * reload and session persistence keeps working:
+ * <p>A split is implemented with weights in a single backend. The percentages can therefore change
+ * without a reload, and session persistence keeps working. The weights are computed in three steps:
  *
  * <ol>
  *   <li>Each subset's percentage is divided among its available instances in proportion to their
  *       registered weights. If a subset has no available instance, its traffic goes to the other
  *       subsets.
- *   <li>The results are multiplied by the factor that loses the least precision in rounding.
- *   <li>The rounding error is carried from one instance of a subset to the next. This keeps the
- *       subset's total accurate even if it has many instances and a small share.
+ *   <li>The resulting shares are scaled to the range of HAProxy's weights. The scaling factor is
+ *       chosen to minimize the rounding error.
+ *   <li>The scaled shares are rounded to integers. Each instance's rounding error is added to the
+ *       next instance of the same subset. This keeps the subset's total accurate even if the subset
+ *       has many instances and a small percentage.
  * </ol>
  */
 final class ServerWeights {
@@ -86,7 +88,8 @@ final class ServerWeights {
         for (DesiredServer instance : instances) {
             int subset = instance.subset();
             double exact = share(instance, shares, registered) * factor;
-            // An unavailable instance keeps a weight, so that it serves as soon as it is up.
+            // An instance that is down still gets a weight, so that it receives traffic as soon as
+            // it is up again.
             int weight = round(exact);
             if (isAvailable.test(instance) && exact > 0) {
                 exactTotal[subset] += exact;
@@ -100,8 +103,9 @@ final class ServerWeights {
     }
 
     /**
-     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. If only
-     * subsets with 0 percent have available instances, those subsets get equal shares.
+     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. Instances
+     * that match no subset share the remaining percentage. If all available instances are in
+     * subsets with 0 percent, those subsets get equal shares so that traffic is still served.
      */
     private static double[] shares(List<Subset> split, double[] registered) {
         double[] shares = new double[registered.length];
@@ -116,8 +120,8 @@ final class ServerWeights {
     }
 
     /**
-     * Returns the share of the traffic for one instance. The share of its subset is divided in
-     * proportion to the registered weights.
+     * Returns the share of the traffic that one instance receives. The instances of a subset divide
+     * the subset's share in proportion to their registered weights.
      */
     private static double share(DesiredServer instance, double[] shares, double[] registered) {
         double subsetWeight =
@@ -126,8 +130,9 @@ final class ServerWeights {
     }
 
     /**
-     * Returns the scaling factor that gives {@code values} the smallest relative rounding error.
-     * Only factors that map {@code largest} to a weight from 128 to 256 are considered.
+     * Returns the factor by which to scale {@code values} before they are rounded to integer
+     * weights. The candidates are the factors that scale {@code largest} to an integer from 128 to
+     * 256. The chosen candidate is the one whose worst relative rounding error is smallest.
      */
     private static double bestFactor(double largest, double[] values) {
         double best = 0;

@@ -59,8 +59,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private @Nullable Response lastResponse;
 
     /**
-     * A cached parse result for a response with at least one instance. It is reused when the next
-     * blocking query returns the same index and body.
+     * The parsed form of the previous response. If the next response has the same index and body
+     * hash, this result is reused instead of parsing the body again. Responses without a healthy or
+     * draining instance are not cached.
      */
     private record Parsed(long index, int bodyHash, HealthResponse health) {}
 
@@ -74,18 +75,19 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /**
      * The entries of a health response.
      *
-     * @param unfiltered the result of the same query without the service's selectors. That query is
-     *     sent only if {@code entries} contains no healthy, draining or failing instance; otherwise
-     *     this list is empty.
+     * @param unfiltered the entries that the same query returns without the service's selectors.
+     *     This list is normally empty. The second query is sent only if {@code entries} contains no
+     *     healthy, draining or failing instance.
      */
     private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
 
     /**
      * Creates a watch. Call {@link #run} or {@link #queryOnce} to use it.
      *
-     * @param agents at least one agent; each is used until it fails, starting with the first
-     * @param wait the wait time of a blocking query; the query times out after 17/16 of this time
-     *     plus one second
+     * @param agents the agents to query, of which there must be at least one. The watch starts with
+     *     the first agent and switches to the next one after a failure.
+     * @param wait the {@code wait} parameter of blocking queries. The client's timeout is longer by
+     *     1/16, to allow for the server's jitter, plus one second.
      * @param onChange called with the key of each service whose instances have changed
      */
     ServiceWatch(
@@ -219,9 +221,11 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     /**
      * Returns whether the ACL token can read the service and the nodes of its last known instances.
-     * If it cannot, an empty response does not mean that the instances are gone. At most {@code
-     * MAX_PERMISSION_CHECKS} permissions are checked. Returns true without a request if no
-     * instances are known.
+     * If a permission is missing, an empty response may be the result of ACL filtering and does not
+     * prove that the instances are gone.
+     *
+     * <p>Only the first {@code MAX_PERMISSION_CHECKS} permissions are checked. If no instances are
+     * known, this method returns true without sending a request.
      */
     private boolean canReadKnownInstances(RegistryClient client)
             throws IOException, InterruptedException {
@@ -249,8 +253,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     private void resolveAndPublish(Response response) throws InterruptedException {
         synchronized (this) {
-            // Clear the previous response so that it is not published again. The resolver is about
-            // to drop host names that it refers to.
+            // The resolver is about to forget host names that only the previous response uses.
+            // Clear that response so that it cannot be republished with those addresses missing.
             lastResponse = null;
         }
         resolver.track(HealthResponse.hostnames(response.entries(), service));
@@ -340,8 +344,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Sleeps for a random time between half of {@code maxDelay} and all of it, so that controllers
-     * that share an agent do not retry simultaneously.
+     * Sleeps for a random time between {@code maxDelay / 2} and {@code maxDelay}. The jitter keeps
+     * controllers that use the same agent from retrying simultaneously.
      */
     private static void sleepWithJitter(Duration maxDelay) throws InterruptedException {
         long millis = maxDelay.toMillis();

@@ -1,5 +1,6 @@
 /**
- * Watches on the registry's catalog, and the desired state of HAProxy that is derived from them.
+ * Blocking queries that watch services in the catalog, and the resulting list of instances that
+ * HAProxy should serve.
  */
 @NullMarked
 package registry.haproxy.catalog;

@@ -42,7 +42,10 @@ public record BackendSection(List<String> inherited, List<String> declared) {
         return line.equals(words) || line.startsWith(words + " ");
     }
 
-    /** Returns the lines that start with the given words, inherited lines first. */
+    /**
+     * Returns the lines that start with the given words. Lines from the {@code defaults} section
+     * come before the lines of the section itself.
+     */
     public Stream<String> lines(String words) {
         return Stream.concat(inherited.stream(), declared.stream())
                 .filter(line -> startsWith(line, words));
@@ -72,16 +75,17 @@ public record BackendSection(List<String> inherited, List<String> declared) {
     }
 
     /**
-     * Returns whether the section itself, not its {@code defaults}, configures a health check that
-     * goes beyond opening a TCP connection.
+     * Returns whether the section configures a protocol-level health check, such as {@code option
+     * httpchk}. Lines that are inherited from the {@code defaults} section are not considered.
      */
     public boolean definesCheck() {
         return declared.stream().anyMatch(CHECK.asMatchPredicate());
     }
 
     /**
-     * Returns the lines that configure the effective health check. The list is empty if the check
-     * only opens a TCP connection.
+     * Returns the lines that configure a protocol-level health check, such as {@code option
+     * httpchk}. These are the section's own lines if it has any, and otherwise the lines from its
+     * {@code defaults} section. The list is empty if neither section has such lines.
      */
     public List<String> checkLines() {
         return (definesCheck() ? declared : inherited)

@@ -102,7 +102,8 @@ final class ConfigDocument {
                 }
             }
         } catch (IOException e) {
-            // Syntax errors are reported by read(). Use the best match found so far.
+            // Ignore the syntax error, which read() reports. Return the closest line that was
+            // found before the error.
         }
         return line;
     }

@@ -148,12 +148,13 @@ public final class ConfigReader {
     }
 
     /**
-     * Returns a list that starts with the service. If the service's {@code backup} names a
-     * datacenter, the list also contains a generated service for the instances in that datacenter.
-     * The generated service has a backend but no frontend or routes.
+     * Returns a list that contains the service, followed by its generated standby service if it
+     * needs one. A standby service is generated if {@code backup} names a datacenter instead of
+     * another service. It selects the instances in that datacenter, and has a backend but no
+     * frontend or routes.
      *
-     * @param keys the keys of the configured services; a {@code backup} value that is not one of
-     *     them names a datacenter
+     * @param keys the keys of the configured services. Any other {@code backup} value is treated as
+     *     the name of a datacenter.
      */
     private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
         ArrayNode expanded = MAPPER.createArrayNode().add(service);
@@ -170,9 +171,12 @@ public final class ConfigReader {
     }
 
     /**
-     * Converts a service from its JSON form, in which the defaults must already be filled in. A
-     * {@code backup} value that is not one of {@code keys} names a datacenter. In that case, the
-     * result also contains a generated service for that datacenter.
+     * Converts a service from JSON to {@code ServiceConfig}. If the service's {@code backup} names
+     * a datacenter, the result also contains a generated standby service for that datacenter.
+     *
+     * @param service the service, with its defaults already filled in
+     * @param keys the keys of the configured services. Any other {@code backup} value is treated as
+     *     the name of a datacenter.
      */
     public static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
         return List.of(MAPPER.convertValue(withStandby(service, keys), ServiceConfig[].class));

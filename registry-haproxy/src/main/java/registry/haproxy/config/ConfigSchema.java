@@ -17,13 +17,18 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
 /**
- * The validator for {@code registry-haproxy.schema.json}, which defines the type and default of
- * each configuration key and is also used by editors.
+ * Validates a configuration file against {@code registry-haproxy.schema.json}. That JSON Schema
+ * defines the type and default of each configuration key. Text editors can use it too.
  *
- * <p>Only the JSON Schema keywords that occur in that file are supported, with three extensions:
- * {@code title} describes the expected value in error messages, {@code minDuration} is the lower
- * bound of a duration, and a value with the format {@code path} is resolved against the directory
- * of the configuration file.
+ * <p>This class supports only the JSON Schema keywords that occur in that file. Three keywords have
+ * a special meaning:
+ *
+ * <ul>
+ *   <li>{@code title} describes the expected value in error messages.
+ *   <li>{@code minDuration} is the lower bound of a duration.
+ *   <li>{@code format} with the value {@code path} marks a path, which is resolved against the
+ *       directory of the configuration file.
+ * </ul>
  */
 public final class ConfigSchema {
     // HAProxy stores timeouts as 31-bit millisecond values, which hold a little over 24 days.

@@ -163,8 +163,9 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a copy of the template with the missing directives appended: {@code @frontends}, and
-     * {@code @backend} for each service that the template does not mention in a directive.
+     * Returns a copy of the template that has a directive for all frontends and backends. If
+     * {@code @frontends} is missing, it is appended. A {@code @backend} directive is appended for
+     * each given service that has neither a {@code @backend} nor a {@code @servers} directive.
      */
     public ConfigTemplate withServices(Collection<String> services) {
         Set<String> placed = serviceDirectives().keySet();
@@ -200,16 +201,16 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a copy of the template with a directive that marks the position of the controller's
-     * internal frontends. These frontends should not inherit settings from the user's {@code
-     * defaults} sections.
+     * Returns a copy of the template with a directive that marks where the controller's internal
+     * frontends are generated. If possible, the position is chosen so that these frontends do not
+     * inherit the user's {@code defaults}.
      *
-     * <p>Normally, the directive is {@code @isolated}, and it is inserted before the user's first
-     * {@code defaults} section. In that position, the internal frontends can have a {@code
-     * defaults} section of their own. The user's section follows and supersedes it.
+     * <p>Normally, {@code @isolated} is inserted before the user's first {@code defaults} section.
+     * The internal frontends can then have their own {@code defaults} section. That section does
+     * not affect the rest of the file, because the user's section replaces it.
      *
-     * <p>In two cases, the directive {@code @internal} is appended to the template instead: if the
-     * template has no {@code defaults} section, or if the first one is inside a conditional block.
+     * <p>If the template has no {@code defaults} section, or if the first one is inside an {@code
+     * .if} block, {@code @internal} is appended to the template instead.
      */
     public ConfigTemplate withInternalSections() {
         Matcher header = DEFAULTS_HEADER.matcher(text);
@@ -227,8 +228,9 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns the directive, {@code backend} or {@code servers}, of each service in the template,
-     * by service key.
+     * Returns a map from the key of each service in the template to the directive that refers to
+     * it. The value is {@code backend} for {@code @backend KEY}, and {@code servers} for
+     * {@code @servers KEY}.
      */
     public Map<String, String> serviceDirectives() {
         Map<String, String> directives = new TreeMap<>();

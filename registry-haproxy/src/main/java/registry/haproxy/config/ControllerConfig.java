@@ -213,12 +213,14 @@ public record ControllerConfig(
     /**
      * The settings of one service and its HAProxy backend.
      *
-     * @param standby the key of the service that {@code backup} refers to; if {@code backup} names
-     *     a datacenter, {@link ConfigReader} generates that service
-     * @param slots the minimum number of server slots, or 0 to derive it from the number of
-     *     instances
+     * @param standby the key of the backup service, or null if there is none. If {@code backup}
+     *     names a datacenter, this is the key of the service that {@link ConfigReader} generates
+     *     for that datacenter.
+     * @param slots the minimum number of server slots, or 0 to derive the number from the instance
+     *     count
      * @param onEmpty how long the last known instances are kept when no instance is healthy
-     * @param removed whether the service is no longer configured and its backend is only draining
+     * @param removed whether the service was removed from the configuration and its backend is kept
+     *     only to drain connections
      */
     public record ServiceConfig(
             String key,
@@ -259,13 +261,21 @@ public record ControllerConfig(
         }
     }
 
-    /** The instances that match all selectors, and their share of the service's traffic. */
+    /**
+     * One entry of a service's {@code split}. An instance matches the subset if it has all of the
+     * given tags, service metadata and node metadata.
+     *
+     * @param percent the percentage of the service's traffic that the subset receives
+     */
     public record Subset(
             int percent,
             List<String> tags,
             Map<String, String> meta,
             Map<String, String> nodeMeta) {
-        /** Returns the selectors as text that does not depend on their order. */
+        /**
+         * Returns the tags, service metadata and node metadata as a canonical string. The string
+         * does not depend on the order in which they were configured.
+         */
         public String selectors() {
             return "" + new TreeSet<>(tags) + new TreeMap<>(meta) + new TreeMap<>(nodeMeta);
         }
@@ -294,8 +304,9 @@ public record ControllerConfig(
     }
 
     /**
-     * The health check settings of a service. Null timing and threshold fields get defaults that
-     * depend on the backend's HAProxy directives.
+     * The health check settings of a service. The intervals, the timeout, {@code fall} and {@code
+     * rise} are null if they are not configured. {@code CheckPolicy} then chooses their values,
+     * based on the HAProxy directives that apply to the backend.
      */
     public record CheckConfig(
             CheckType type,

@@ -27,7 +27,10 @@ final class IneffectiveSettings {
     private final Section root;
     private final ControllerConfig config;
 
-    /** The directive, {@code backend} or {@code servers}, of each service in the template. */
+    /**
+     * The template directive that refers to each service, by service key. The value is {@code
+     * backend} or {@code servers}.
+     */
     private final Map<String, String> serviceDirectives;
 
     /**
@@ -51,7 +54,10 @@ final class IneffectiveSettings {
             return values.path(key).asText();
         }
 
-        /** Returns a value that may be written as one string or as a list, one item per line. */
+        /**
+         * Returns the value of a key that accepts either a string or a list of strings. The items
+         * of a list are joined with newlines.
+         */
         String lines(String key) {
             JsonNode value = values.path(key);
             return String.join(
@@ -65,7 +71,8 @@ final class IneffectiveSettings {
     /**
      * Creates a checker that reports errors to {@code document}.
      *
-     * @param original the file without defaults; it must conform to the schema
+     * @param original the configuration as the user wrote it, before defaults were filled in. It
+     *     must already have passed schema validation.
      */
     IneffectiveSettings(ConfigDocument document, JsonNode original, ControllerConfig config) {
         this.document = document;

@@ -15,13 +15,14 @@ import registry.haproxy.config.ControllerConfig.CheckType;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * HAProxy's health check for one backend. Each setting is taken from the first source that defines
- * it: the service's {@code check} key, the user's own HAProxy directives, or the defaults in this
- * class.
+ * HAProxy's health check for one backend. Each setting is taken from the first of these sources
+ * that defines it: the service's {@code check} key, the user's own HAProxy directives, and the
+ * defaults in this class.
  *
- * <p>The defaults tolerate a slow instance but remove a dead one quickly. A slow instance is marked
- * as down after five timeouts of 2 s, which takes as long as with HAProxy's own defaults. An
- * instance that refuses connections fails five checks in less than a second.
+ * <p>The defaults tolerate a slow instance but remove a dead one quickly. An instance is marked as
+ * down after five failed checks. If the instance refuses connections, this takes less than a
+ * second. If its checks time out after 2 s each, this takes about 10 s, as it does with HAProxy's
+ * own defaults.
  *
  * @param directives lines to add to the backend section
  * @param serverOptions options to add to each server, each preceded by a space
@@ -64,10 +65,11 @@ record CheckPolicy(
     }
 
     /**
-     * Returns the policy of a service.
+     * Returns the health check policy for a service.
      *
-     * @param section the service's backend, without the lines of this policy
-     * @param isGenerated false if the user wrote the section and uses {@code @servers} in it
+     * @param section the service's backend section, before the lines of this policy are added
+     * @param isGenerated true if the controller generates the section, or false if the user wrote
+     *     it in the template with a {@code @servers} directive
      */
     static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated) {
         CheckConfig check = service.check();
@@ -102,8 +104,9 @@ record CheckPolicy(
         if (isProtocolCheck && !section.isHttp()) {
             admission = Admission.AFTER_CHECK;
         } else if (isProtocolCheck || usesTls(service, userOptions)) {
-            // A TLS server also waits for its first check, because only the check's TLS handshake
-            // detects a wrong certificate before clients do.
+            // A server that uses TLS also waits for its first check, even if that check only
+            // connects. The check's TLS handshake detects an invalid certificate before client
+            // requests fail on it.
             admission = Admission.AFTER_CHECK_UNLESS_ALONE;
         }
         return new CheckPolicy(
@@ -130,13 +133,14 @@ record CheckPolicy(
     }
 
     /**
-     * Formats one server option. The value is chosen as follows:
+     * Formats one server option, such as {@code fall 5}, with a leading space. The first rule that
+     * applies determines the result:
      *
      * <ol>
-     *   <li>If {@code configured} is not null, it is used.
-     *   <li>If the user's server options contain this option or {@code inter}, an empty string is
-     *       returned. The user's value or HAProxy's own default then applies.
-     *   <li>Otherwise, {@code defaultValue} is used.
+     *   <li>If {@code configured} is not null, the option has that value.
+     *   <li>If the user's server options set this option, or if they set {@code inter}, the result
+     *       is an empty string. HAProxy then uses the user's value or its own default.
+     *   <li>Otherwise, the option has the value {@code defaultValue}.
      * </ol>
      */
     private static String option(

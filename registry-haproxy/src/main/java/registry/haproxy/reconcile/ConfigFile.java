@@ -124,7 +124,8 @@ public final class ConfigFile {
             ControllerConfig trial = config.with(directory, config.services(), List.of());
             var renderer = new ConfigRenderer(trial);
             renderer.routes().save(config.haproxy().config());
-            // A frontend in a template contains the literal path of its route map.
+            // A template can contain the literal path of a route map. Point such paths to the
+            // copies in the temporary directory.
             String text =
                     renderer.render(1, empty)
                             .replace(config.dataDir() + "/routes-", directory + "/routes-");
@@ -156,8 +157,8 @@ public final class ConfigFile {
                 addVariables(command.environment());
                 check = command.start();
             } catch (IOException e) {
-                // HAProxy may be in another container. Its master will report errors when it
-                // reloads.
+                // The binary may be missing because HAProxy runs in another container. In that
+                // case, the HAProxy master reports configuration errors when it reloads.
                 LOG.warn(
                         "failed to run haproxy.binary, skipping configuration validation: error=\"{}\"",
                         e.getMessage());

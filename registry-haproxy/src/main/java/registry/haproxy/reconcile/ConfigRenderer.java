@@ -41,7 +41,8 @@ public final class ConfigRenderer {
     static final String HEADER_PREFIX = "# Written by registry-haproxy";
 
     /**
-     * The weight of a server with an agent check. The agent reports a percentage of this weight.
+     * The configured weight of a server that has an HAProxy {@code agent-check}. A weight that the
+     * check reports as a percentage is relative to this value.
      */
     static final int AGENT_WEIGHT = 100;
 
@@ -133,7 +134,10 @@ public final class ConfigRenderer {
         this.forwarding = new RequestForwarding(sections.values(), userText);
     }
 
-    /** Returns the configuration from all files that HAProxy loads, without the instances. */
+    /**
+     * Returns the contents of the other files that HAProxy loads, followed by the generated
+     * configuration. The generated part has no {@code server} lines for instances.
+     */
     String text() {
         return otherFilesText + render(0, Map.of());
     }
@@ -301,9 +305,11 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Writes the frontends through which HAProxy connects to itself.
+     * Writes the internal frontends. They receive the requests that a backend sends to its backup
+     * service, and those that an old worker forwards to the current worker.
      *
-     * @param isolated whether they can have a {@code defaults} section of their own
+     * @param isolated whether to write an empty {@code defaults} section first, so that the
+     *     frontends do not inherit the user's defaults
      */
     private void internalFrontends(StringBuilder out, boolean isolated) {
         Set<String> standbys = new HashSet<>();
@@ -326,7 +332,8 @@ public final class ConfigRenderer {
     private void internalFrontend(StringBuilder out, String name, Mode mode, String socket) {
         frontend(out, name, mode);
         line(out, bind(socket) + " accept-proxy");
-        // The frontend that accepted the client's connection enforces the timeouts.
+        // Use a very long timeout here. The real client timeout is enforced by the frontend that
+        // accepted the client's connection.
         line(out, "timeout client 24d");
     }
 
@@ -362,9 +369,9 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns whether HAProxy is known to retry the backend's aborted HTTP requests on another
-     * server. This is assumed for every backend that the controller generates, and for none that
-     * the user wrote.
+     * Returns whether HAProxy is assumed to retry the backend's aborted HTTP requests on another
+     * server. The result is true for every backend that the controller generates, and false for
+     * every backend that the user wrote.
      */
     boolean isRetried(String key) {
         return "backend".equals(serviceDirectives.get(key));
@@ -534,8 +541,8 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns the address and options that a {@code server} line needs to connect to the internal
-     * socket for {@code key}.
+     * Returns the address of the internal socket for {@code key} in the syntax of a {@code server}
+     * line, followed by the options for connecting to that socket.
      */
     private String internalAddress(String key) {
         String directory = global("chroot .*").isPresent() ? "" : socketDirectory();

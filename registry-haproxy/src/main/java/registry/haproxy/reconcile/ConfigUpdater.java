@@ -27,11 +27,12 @@ final class ConfigUpdater {
     private final BackgroundTask task = new BackgroundTask("config-updater", this::step);
 
     /**
-     * The configuration that the background task should write and load.
+     * The configuration that the background task should write to disk and load into HAProxy.
      *
      * @param inputs the inputs from which {@code desired} was rendered
-     * @param running the configuration to write while {@code desired} is rejected, or null; see
-     *     {@link Reloader#step}
+     * @param running the configuration that HAProxy is running, rendered with the current servers.
+     *     It is written instead of {@code desired} while {@code desired} is rejected. Null if there
+     *     is no rejection or the running configuration is unknown.
      */
     private record Target(
             Inputs inputs, RenderedConfig desired, @Nullable RenderedConfig running) {}
@@ -44,17 +45,24 @@ final class ConfigUpdater {
     private volatile @Nullable Target target;
 
     /**
-     * The target that was used by the last completed call of {@link Reloader#step}, or null before
-     * the first one.
+     * The target of the last completed call of {@link Reloader#step}, or null if no call has
+     * completed yet.
      */
     private volatile @Nullable Target written;
 
-    /** The inputs of the last rendering, whose result is reused while they stay the same. */
+    /**
+     * The inputs from which {@code lastRendered} was produced. The rendered text is reused as long
+     * as the inputs do not change.
+     */
     private @Nullable Inputs lastInputs;
 
     private @Nullable RenderedConfig lastRendered;
 
-    /** The inputs of the last configuration that HAProxy was seen to run. */
+    /**
+     * The inputs of the most recent desired configuration that HAProxy has loaded, or null if there
+     * is none yet. They are used to keep the files up to date while a newer configuration is
+     * rejected.
+     */
     private @Nullable Inputs loadedInputs;
 
     ConfigUpdater(
@@ -111,7 +119,10 @@ final class ConfigUpdater {
         task.request();
     }
 
-    /** Returns whether the last completed step used the latest slot assignment of the service. */
+    /**
+     * Returns whether the background task has processed the service's latest assignment of
+     * instances to slots.
+     */
     boolean isWritten(ServiceConfig service) {
         Target latest = target;
         Target done = written;
@@ -127,7 +138,10 @@ final class ConfigUpdater {
         return task.failure();
     }
 
-    /** Waits for the scheduled steps. */
+    /**
+     * Waits up to four seconds for the background task to finish its scheduled work, and then
+     * interrupts the task if it is still running.
+     */
     void finish() throws InterruptedException {
         task.finish();
     }

@@ -31,7 +31,10 @@ import registry.haproxy.runtime.Slot;
 final class OldWorkers {
     private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
 
-    /** A row of {@code show sess} that has a server. */
+    /**
+     * Matches a row of {@code show sess} whose session has been assigned a server. The groups are
+     * the session ID, the backend name and the server name.
+     */
     private static final Pattern SESSION =
             Pattern.compile("(?m)^(0x[0-9a-f]+): .* be=(\\S+) srv=([^<\\s]\\S*) ");
 
@@ -49,8 +52,8 @@ final class OldWorkers {
         @Nullable Long leftAt;
 
         /**
-         * The PID of the worker that was current when the connections were closed; 0 if they have
-         * not been closed.
+         * The PID that the current worker had when the old workers' connections to this instance
+         * were closed, or 0 if they have not been closed.
          */
         long closedWorkerPid;
 
@@ -68,7 +71,7 @@ final class OldWorkers {
     }
 
     /**
-     * Closes the connections in old workers to instances that have drained or failed.
+     * Closes the connections that old workers still have to drained or failed instances.
      *
      * @param worker the PID of the current worker
      * @param current all servers of the current worker, by backend
@@ -103,8 +106,9 @@ final class OldWorkers {
                 entry.closedWorkerPid = 0;
             } else if (entry.closedWorkerPid == 0
                     || entry.leftAt != null && entry.closedWorkerPid != worker) {
-                // Close the connections again after a reload. The previous worker may have been
-                // replaced before it closed its own connections to a removed instance.
+                // The connections to a removed instance are closed again after each reload. The
+                // reload turns the previous worker into an old worker, which may still have
+                // connections to that instance.
                 due.add(server);
             }
         });
@@ -123,7 +127,8 @@ final class OldWorkers {
     }
 
     /**
-     * Returns whether an instance is still draining, so that its connections must be closed later.
+     * Returns whether any instance is out of service but its connections in old workers have not
+     * been closed yet.
      */
     boolean isDraining() {
         return tracked.values().stream()

@@ -15,7 +15,12 @@ import registry.haproxy.runtime.Slot;
  * @param instance the instance, or empty for an unused slot
  */
 record PlacedServer(String name, int id, Optional<DesiredServer> instance) {
-    /** Assigns names and IDs to the result of {@link SlotLayout#assign}. */
+    /**
+     * Returns the {@code server} lines of a backend, each with its name and ID. A service with
+     * dynamic servers has no lines for unused slots.
+     *
+     * @param slots the instance in each slot, as returned by {@link SlotLayout#assign}
+     */
     static List<PlacedServer> of(ServiceConfig service, List<Optional<DesiredServer>> slots) {
         List<PlacedServer> servers = new ArrayList<>();
         Set<String> names = new HashSet<>();

@@ -54,7 +54,7 @@ public final class PublishedServices implements Runnable {
 
     /**
      * The rate limit for changes to the set of published services: one per minute, after a burst of
-     * 20. Each change causes a reload, and the old worker keeps running as long as it has
+     * about 20. Each change causes a reload, and the old worker keeps running as long as it has
      * connections.
      */
     private static final long CHANGE_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
@@ -64,8 +64,9 @@ public final class PublishedServices implements Runnable {
     private final Consumer<ControllerConfig> onChange;
 
     /**
-     * The tags of each service that matches a publish rule, by service name. If two services need
-     * the same host name, the one that was inserted first gets it.
+     * The tags of each service that matches a publish rule, by service name. The map keeps
+     * insertion order, so an existing service takes precedence if a newer one needs the same host
+     * name under the same rule.
      */
     @GuardedBy("this")
     private final Map<String, Set<String>> listed = new LinkedHashMap<>();
@@ -85,10 +86,10 @@ public final class PublishedServices implements Runnable {
     private long rateLimitDebtUntil = System.nanoTime();
 
     /**
-     * Creates a watch that starts with the services in the persisted state, because the registry
-     * may be unavailable.
+     * Creates a watch. It initially publishes the services that the previous run saved, so that
+     * they are served even if the registry is unavailable.
      *
-     * @param agents the agents, which are tried in turn after a failure
+     * @param agents the agents to query; the watch switches to the next one after a failure
      * @param onChange receives the configuration with the published services added
      */
     public PublishedServices(
@@ -267,8 +268,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns whether HAProxy should serve at least one instance of the published service. Stale
-     * instances that are kept after the registry has lost data also count.
+     * Returns whether the desired state has at least one instance of the published service. This
+     * includes stale instances, which the controller keeps if the registry loses its data.
      */
     @GuardedBy("this")
     private boolean hasInstances(String name) {

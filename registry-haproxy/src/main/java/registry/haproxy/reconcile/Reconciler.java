@@ -125,8 +125,8 @@ public final class Reconciler implements Runnable {
     private Map<String, List<Slot>> lastServers = Map.of();
 
     /**
-     * The counter for forced reloads of an unchanged structure, used as the low byte of the
-     * version.
+     * A counter that is incremented to force a reload when the structure is unchanged. Its low byte
+     * becomes the low byte of {@code desiredVersion}.
      */
     private long forcedReloads;
 
@@ -145,8 +145,8 @@ public final class Reconciler implements Runnable {
     private long serversFingerprint;
 
     /**
-     * Whether a multi-step change is in progress, such as freeing slots or a writer handover, so
-     * that the next full pass must run soon.
+     * Whether the next full pass must run soon to continue a change that takes several passes.
+     * Examples are freeing slots and a writer handover.
      */
     private boolean needsPassSoon;
 
@@ -271,9 +271,10 @@ public final class Reconciler implements Runnable {
 
     private void applyNewConfig() {
         if (renderer.config() != config) {
-            // Retry a rejected configuration only if the controller's configuration file was
-            // reloaded. If every change caused a retry, each newly published service would make
-            // HAProxy try again to bind a port that is in use.
+            // Retry a rejected HAProxy configuration only if the controller's own configuration
+            // file was reloaded. Publishing a service also changes the configuration, but must not
+            // cause a retry. Otherwise, each newly published service would make HAProxy try again
+            // to bind a port that is in use.
             if (renderer.config().haproxy() != config.haproxy()) {
                 reloader.clearRejection();
             }
@@ -297,8 +298,8 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Returns whether the first pass can run. It waits briefly for the registry even if all
-     * services are cached, because the cache may be outdated.
+     * Returns whether the first pass can run. Even if the instances of all services are cached, the
+     * first pass waits briefly for the registry, because the cache may be outdated.
      */
     private boolean mayStart() {
         return isReady()
@@ -354,7 +355,10 @@ public final class Reconciler implements Runnable {
         }
     }
 
-    /** Compares servers with the desired state and changes them. Returns true if none differed. */
+    /**
+     * Compares HAProxy's servers with the desired state and corrects the differences. Returns true
+     * if there were no differences.
+     */
     private boolean reconcileServers(
             Session session, Set<String> dirty, boolean full, List<String> problems)
             throws IOException {
@@ -435,8 +439,9 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Returns whether nothing has changed in HAProxy since the last pass. The worker's PID is
-     * always compared. The fingerprint of the servers is compared only if a poll is due.
+     * Returns whether HAProxy appears unchanged since the last pass. Always checks that the worker
+     * has the same PID. If a server poll is due, also checks that the output of {@code show servers
+     * state} has the same fingerprint.
      */
     private boolean isUnchanged(Session session) throws IOException {
         if (session.info("Pid") != workerPid) {
@@ -465,16 +470,17 @@ public final class Reconciler implements Runnable {
 
     private void handOverWriters(Session session, List<SlotPlan> plans, List<String> problems)
             throws IOException {
-        // A new writer normally waits until haproxy.cfg has been written. Skip that wait if
-        // writing fails, because a full disk must not leave the service without a writer.
+        // A new writer is normally put into service only after haproxy.cfg has been updated. Do
+        // not wait for that update if the file cannot be written, because a full disk must not
+        // leave the service without a writer.
         boolean cannotWrite = configUpdater.failure() != null;
         List<SlotPlan> ready =
                 plans.stream()
                         .filter(WriterHandover::isPending)
                         .filter(plan -> cannotWrite || configUpdater.isWritten(plan.service()))
                         .toList();
-        // Check for a pending reload last, because the step that wrote the file may have started
-        // one.
+        // This check must come after isWritten(), because the background step that wrote
+        // haproxy.cfg may also have started a reload.
         if (!reloader.isPending()) {
             apply(session, WriterHandover.advance(ready, session, reloader.master()), problems);
         }
@@ -587,12 +593,14 @@ public final class Reconciler implements Runnable {
             serversFingerprint = fingerprint;
             schedule.recordActivity();
         }
-        // If HAProxy still runs the user's own configuration, take the check state from the
-        // user-defined servers too.
+        // HAProxy may still be running the user's original configuration. In that case, record the
+        // health check state of the user-defined servers too, so that it survives the first
+        // reload.
         configUpdater.observe(loadedVersion == 0 ? Slot.parseAll(reply) : actual);
         schedule.recordPollTime(System.nanoTime() - startNanos);
         if (loadedVersion > 0 && loadedVersion == desiredVersion) {
-            // A backend without servers is missing from the output.
+            // "show servers state" omits backends that have no servers. Add an empty entry for
+            // each dynamic backend that is missing, so that servers can be added to it.
             config.services().stream()
                     .filter(ServiceConfig::dynamic)
                     .forEach(service -> actual.putIfAbsent(service.key(), List.of()));
@@ -698,7 +706,10 @@ public final class Reconciler implements Runnable {
         }
     }
 
-    /** Sets {@link #desiredVersion} to the version of the current structure. */
+    /**
+     * Updates {@link #desiredVersion} if the structure of the configuration has changed. If HAProxy
+     * already runs the new structure, the loaded version is adopted, so that no reload is needed.
+     */
     private void updateVersion() {
         long structure = renderer.version(slotLayout.counts(renderer.config().services()));
         if (!ConfigRenderer.isSameStructure(desiredVersion, structure)) {

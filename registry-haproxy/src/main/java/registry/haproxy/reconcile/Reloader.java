@@ -168,8 +168,8 @@ public final class Reloader {
     }
 
     /**
-     * Returns whether the workers may be unresponsive because of a pending reload. In HAProxy 3.1
-     * and later, no worker responds while the new worker tries to bind a port that is in use.
+     * Returns whether a pending reload may be the reason why no worker responds. In HAProxy 3.1 and
+     * later, all workers are unresponsive while the new worker tries to bind a port that is in use.
      */
     @GuardedBy("this")
     private boolean isWaitingForLoad() {
@@ -187,13 +187,13 @@ public final class Reloader {
     }
 
     /**
-     * Performs the next step that is needed to write {@code desired} to disk and load it into
-     * HAProxy.
+     * Performs the next step toward writing {@code desired} to disk and loading it into HAProxy.
      *
-     * @param running the loaded configuration, rendered with the current servers, or null if it is
-     *     not known. While {@code desired} is rejected, this configuration is written to disk
-     *     instead.
-     * @param loaded the version that the worker of {@code session} reports, or 0 if it reports none
+     * @param running the configuration that HAProxy is running, rendered with the current servers,
+     *     or null if it is not known. While {@code desired} is rejected, {@code running} is written
+     *     to disk instead.
+     * @param loaded the configuration version that the worker of {@code session} is running, or 0
+     *     if the worker does not report a version
      */
     synchronized void step(
             RenderedConfig desired, @Nullable RenderedConfig running, long loaded, Session session)
@@ -340,8 +340,8 @@ public final class Reloader {
 
     private boolean rejectIfInvalid(RenderedConfig config) throws IOException {
         stateFiles.write(config);
-        // Without the socket directory, HAProxy would fail at its next start, and "haproxy -c"
-        // does not detect that.
+        // HAProxy cannot start if the directory of its socket is missing. Check for the directory
+        // here, because "haproxy -c" does not.
         String problem =
                 Files.isDirectory(socketDirectory)
                         ? file.validate(config.text())

@@ -31,29 +31,31 @@ import registry.haproxy.config.StoredServices;
 import registry.haproxy.runtime.MasterCli;
 
 /**
- * Keeps the backend of a removed or renamed service until it has drained. Old workers still have
- * connections to the service's instances. They also forward one more request from each idle client
- * to this backend in the current worker.
+ * Keeps the backend of a removed or renamed service until it has drained. The backend is still
+ * needed after the reload, because old workers have connections to the service's instances. An old
+ * worker also forwards one more request from each of its idle clients to that backend in the
+ * current worker.
  *
  * <ol>
  *   <li>A service that disappears from the configuration is added back without its frontend and
- *       routes, marked as {@link ServiceConfig#removed}. Its instances are still updated from the
- *       registry. If it has no usable instance, requests go to the service that has taken over all
- *       of its routes and addresses.
- *   <li>{@link OldWorkers} closes the service's connections when its {@code drain} time has passed.
- *   <li>The service is then dropped as soon as no old worker can still have an idle client.
+ *       routes, and is marked as {@link ServiceConfig#removed}. Its instances are still updated
+ *       from the registry. Another service may have taken over all of its routes and addresses.
+ *       That service receives the requests whenever the removed service has no usable instance.
+ *   <li>{@link OldWorkers} closes the removed service's connections when its {@code drain} time has
+ *       passed.
+ *   <li>The removed service is then dropped as soon as no old worker can have an idle client left.
  * </ol>
  *
- * <p>The services are stored in the data directory, so that a removal is also detected across a
- * restart. Thread-safe.
+ * <p>The list of services is stored in the data directory, so that a removal is also detected
+ * across a restart. Thread-safe.
  */
 public final class RemovedServices implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(RemovedServices.class);
     private static final Duration EXPIRY_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The directives that a removed backend keeps. They determine which server gets a request, and
-     * how HAProxy connects to it.
+     * The directives that are copied to the backend of a removed service. They control load
+     * balancing, session persistence and server timeouts.
      */
     private static final List<String> KEPT_DIRECTIVES =
             List.of(
@@ -84,7 +86,8 @@ public final class RemovedServices implements Runnable {
     private List<ServiceConfig> served = List.of();
 
     /**
-     * Creates an instance that starts from the services stored by the previous run.
+     * Creates an instance and loads the list of services that the previous run stored in the data
+     * directory.
      *
      * @param master the master CLI, or null if HAProxy has no master socket
      * @param onChange receives each configuration with the draining services added
@@ -153,7 +156,9 @@ public final class RemovedServices implements Runnable {
                                 json -> json.put("backup", standby).put("standby", standby)));
             }
         }
-        // A removed backend may refer to a deleted file. That must not block the new configuration.
+        // The backend of a removed service may be invalid, for example because it refers to a
+        // deleted file. Give up draining in that case, so that HAProxy can still load the new
+        // configuration.
         String error = backends.isEmpty() ? null : ConfigFile.validationError(extended(backends));
         if (error != null && ConfigFile.validationError(configured) == null) {
             throw new IOException(error);
@@ -199,8 +204,8 @@ public final class RemovedServices implements Runnable {
                     json.remove(List.of("bind", "tls", "route", "frontend"));
                     json.put("removed", true).put("mode", section.isHttp() ? "http" : "tcp");
                     if (service.check().type() == CheckType.HTTP) {
-                        // The HTTP check directives are copied below and must not be generated
-                        // again.
+                        // The existing HTTP check directives are copied below. Change the check
+                        // type to TCP so that the renderer does not generate them a second time.
                         json.withObject("/check").put("type", "tcp");
                     }
                     ArrayNode lines = json.putArray("backend");

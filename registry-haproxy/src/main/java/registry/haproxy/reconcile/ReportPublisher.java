@@ -43,7 +43,10 @@ public final class ReportPublisher implements Runnable {
     private static final int MAX_SERVICES = 500;
     private static final int MAX_DIFFERENCES = 20;
 
-    /** The fields of a service that only the traffic view of the web UI needs. */
+    /**
+     * The per-service fields that may be omitted from the published report to limit its size. The
+     * web UI needs them only for its traffic view.
+     */
     private static final List<String> DETAILS = List.of("servers", "routes");
 
     /**
@@ -60,7 +63,8 @@ public final class ReportPublisher implements Runnable {
     private String session = "";
 
     /**
-     * The name of the node on which the first session was created. This is normally the local node.
+     * The node name that is used in the report and in its key, or empty if it is not known yet. It
+     * is taken from the first session, and is normally the name of the local node.
      */
     private String node = "";
 
@@ -161,8 +165,8 @@ public final class ReportPublisher implements Runnable {
     }
 
     /**
-     * Returns the result of {@link #bounded} for the current report. The result is cached until the
-     * report changes.
+     * Returns the current report, truncated by {@link #bounded}. The truncated copy is cached until
+     * the report changes.
      */
     @SuppressWarnings("ReferenceEquality")
     private ObjectNode boundedReport() {
@@ -175,8 +179,9 @@ public final class ReportPublisher implements Runnable {
     }
 
     /**
-     * Returns a copy of the report that is truncated to fit in a key/value entry and omits the
-     * fields that change constantly.
+     * Returns a copy of the report that is small enough for a key/value entry. The copy omits
+     * {@code errors} and {@code lastResponseAt}, which change constantly and would cause needless
+     * writes.
      */
     static ObjectNode bounded(JsonNode report) {
         ObjectNode bounded = report.deepCopy();
@@ -234,8 +239,8 @@ public final class ReportPublisher implements Runnable {
      * Destroys the session to signal that no more reports will follow. Call this after {@link #run}
      * has returned.
      *
-     * @param graceful whether the controller is stopping on request, in which case the report is
-     *     deleted so that it does not raise an alert
+     * @param graceful true if the controller was asked to stop, and false if it failed. If true,
+     *     the report is also deleted, so that the stopped controller does not raise an alert.
      */
     public void withdraw(boolean graceful) {
         if (!session.isEmpty()) {

@@ -69,8 +69,9 @@ final class RequestForwarding {
         }
 
         /**
-         * Returns TCP for a frontend that delays requests, because in HTTP mode HAProxy does not
-         * delay a request that it has received completely.
+         * Returns the proxy mode of this frontend. A frontend that delays requests must start in
+         * TCP mode. In HTTP mode, HAProxy ends the delay as soon as it has received the whole
+         * request.
          */
         Mode mode() {
             return waits ? Mode.TCP : Mode.HTTP;
@@ -191,8 +192,9 @@ final class RequestForwarding {
     }
 
     /**
-     * Returns a rule that preserves a persistence cookie for the current worker. The old worker
-     * would otherwise remove the cookie or its server prefix. Returns empty if no rule is needed.
+     * Returns a rule that lets the current worker see the persistence cookie of a forwarded
+     * request. Without the rule, the old worker would remove the cookie or its server prefix before
+     * forwarding. Returns empty if the {@code cookie} directive needs no such rule.
      */
     private static Optional<String> preserveCookie(String directive) {
         List<String> words = List.of(directive.replace("\"", "").split(" "));
@@ -215,9 +217,11 @@ final class RequestForwarding {
     }
 
     /**
-     * Returns the lines that send the requests of a backend to the current worker.
+     * Returns the backend directives with which an old worker forwards requests to the current
+     * worker. The list is empty if the backend does not support forwarding.
      *
-     * @param address returns the address of an internal frontend, with its server options
+     * @param address maps the name of an internal frontend to its socket address, followed by the
+     *     server options for connecting to it
      */
     List<String> servers(BackendSection section, UnaryOperator<String> address) {
         if (!appliesTo(section)) {
@@ -244,7 +248,11 @@ final class RequestForwarding {
         return lines;
     }
 
-    /** Returns the internal frontends of a backend, in the order in which they are considered. */
+    /**
+     * Returns the internal frontends to which a backend forwards requests. The IPv6 frontend, if
+     * any, comes first, because the {@code use-server} rule of the main frontend matches every
+     * client.
+     */
     private Stream<Frontend> frontends(BackendSection section) {
         boolean waits = section.has("stick on") || section.has("stick match");
         var main = new Frontend(false, waits);

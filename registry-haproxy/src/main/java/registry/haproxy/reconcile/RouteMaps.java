@@ -18,9 +18,9 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.SlotChange;
 
 /**
- * The routing tables of the shared frontends: one HAProxy map file for each frontend, from host and
- * path to backend. HAProxy reads the file at startup, and later changes are applied through the
- * runtime API, so changing a route does not require a reload.
+ * The routing tables of the shared frontends. Each frontend has one HAProxy map file, which maps a
+ * host and path to a backend. HAProxy reads the file at startup. Later changes are applied through
+ * the runtime API, so changing a route does not require a reload.
  *
  * @param files the entries of each map file, with keys as described in {@link Route#keys}
  */
@@ -46,7 +46,8 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
     /**
      * Writes the map files whose contents have changed.
      *
-     * @param configFile HAProxy's configuration file, whose owner and permissions the map files get
+     * @param configFile HAProxy's configuration file. Its permissions, and if possible its owner
+     *     and group, are copied to the map files.
      */
     public void save(Path configFile) throws IOException {
         for (var file : files.entrySet()) {

@@ -24,9 +24,9 @@ final class Schedule {
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(3);
 
     /**
-     * The interval between checks for a change while the reconciler is idle. The first failed
-     * health check of a server ends the idle state. Polling is therefore usually back at its normal
-     * rate by the time the server is marked as down.
+     * The interval at which an idle reconciler polls HAProxy for changes. A single failed health
+     * check counts as a change and ends the idle state. By the time further failures mark the
+     * server as down, the reconciler is therefore usually polling at its normal rate again.
      */
     static final Duration IDLE_INTERVAL = Duration.ofMillis(500);
 
@@ -106,7 +106,10 @@ final class Schedule {
         nextFull = after(throttle(delay));
     }
 
-    /** Records that something has changed, or will change when a timer expires. */
+    /**
+     * Keeps the reconciler out of the idle state, or ends that state. Call this when something has
+     * changed, or while a timer such as a drain time is running.
+     */
     void recordActivity() {
         if (isIdle()) {
             nextFull = after(SERVER_POLL_INTERVAL);
@@ -120,8 +123,9 @@ final class Schedule {
     }
 
     /**
-     * Returns whether a fingerprint check can replace the full comparison of servers. This is the
-     * case while the reconciler is idle and the last comparison is recent.
+     * Returns whether the reconciler may skip comparing each server with the desired state,
+     * provided that the fingerprint of the servers is unchanged. Skipping is allowed if the
+     * reconciler is idle and the last comparison was less than 30 seconds ago.
      */
     boolean canSkipComparison() {
         return isIdle() && !isPast(comparedAt + MAX_COMPARISON_INTERVAL.toNanos());
@@ -144,9 +148,9 @@ final class Schedule {
     }
 
     /**
-     * Extends a delay so that polling takes at most about 2% of the time, because HAProxy needs
-     * tens of milliseconds to list thousands of servers. The delay is not extended beyond {@link
-     * #MAX_POLL_INTERVAL}.
+     * Returns the delay, extended if necessary so that HAProxy spends at most about 2% of its time
+     * responding to polls. This matters because HAProxy needs tens of milliseconds to list
+     * thousands of servers. The delay is not extended beyond {@link #MAX_POLL_INTERVAL}.
      */
     private Duration throttle(Duration delay) {
         long nanos = Math.min(lastPollNanos * 50, MAX_POLL_INTERVAL.toNanos());
@@ -178,9 +182,10 @@ final class Schedule {
     }
 
     /**
-     * Returns whether the wait for the registry after the last configuration change has timed out.
+     * Returns whether the reconciler should stop waiting for the registry's first responses. The
+     * wait starts at startup and again at each configuration change.
      *
-     * @param isKnown whether the instances are cached, in which case the timeout is shorter
+     * @param isKnown whether cached instances are available, in which case the wait is shorter
      */
     boolean hasWaitedForRegistry(boolean isKnown) {
         return isPast(
@@ -188,7 +193,10 @@ final class Schedule {
                         + (isKnown ? CACHE_REFRESH_TIMEOUT : FIRST_RESPONSE_TIMEOUT).toNanos());
     }
 
-    /** Records that HAProxy has responded or is just starting. */
+    /**
+     * Restarts the timeout after which HAProxy counts as down. Call this when HAProxy responds, and
+     * also at startup to give HAProxy time to come up.
+     */
     void recordHaproxyResponse() {
         haproxyRespondedAt = nanoTime.getAsLong();
     }

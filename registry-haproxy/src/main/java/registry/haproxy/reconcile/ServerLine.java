@@ -26,8 +26,8 @@ final class ServerLine {
     }
 
     /**
-     * Returns the service's options for passive checks and TLS, followed by its {@code
-     * server_options}, each preceded by a space.
+     * Returns the options for passive health checks and TLS, followed by the service's {@code
+     * server_options} setting. Each option is preceded by a space.
      */
     static String options(ServiceConfig service) {
         String userOptions = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();

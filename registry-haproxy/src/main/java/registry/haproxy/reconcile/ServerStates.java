@@ -65,9 +65,9 @@ final class ServerStates {
     }
 
     /**
-     * Returns changes that mark a server as down in a new worker if its check had failed in the
-     * previous worker. They are needed because the state file misses checks that fail while the
-     * configuration is loading.
+     * Returns the changes that mark servers as down in a new worker because they had failed their
+     * health check in the previous worker. The state file cannot carry over a failure that occurs
+     * while HAProxy is already loading the new configuration.
      */
     static List<SlotChange> missedFailures(
             ConfigRenderer renderer,
@@ -92,8 +92,7 @@ final class ServerStates {
     }
 
     /**
-     * Returns the contents of the state file that belongs to the configuration with these slot
-     * assignments.
+     * Returns the contents of the server state file for the given assignment of instances to slots.
      */
     String render(ConfigRenderer renderer, Map<String, List<Optional<DesiredServer>>> assignments) {
         var out = new StringBuilder(HEADER);

@@ -87,8 +87,8 @@ public final class SlotLayout {
 
     public Map<String, Integer> counts(List<ServiceConfig> services) {
         Map<String, Integer> all = new LinkedHashMap<>();
-        // Dynamic servers are added and removed without a reload, so their number is not part of
-        // the structure.
+        // Use a count of 0 for a service with dynamic servers. Those servers are added and removed
+        // without a reload, so their number must not affect the configuration version.
         services.forEach(service -> all.put(service.key(), service.dynamic() ? 0 : count(service)));
         return all;
     }
@@ -126,7 +126,8 @@ public final class SlotLayout {
             if (index >= count || !slot.isInService() || slot.isUnused()) {
                 continue;
             }
-            // If the service's instances are not known yet, keep the server as HAProxy has it.
+            // If the service's instances are not known yet, keep the address, weight and drain
+            // state that the server has in the running HAProxy.
             DesiredServer instance =
                     instances.isPresent()
                             ? unassigned.remove(slot.endpoint())
@@ -134,7 +135,8 @@ public final class SlotLayout {
             assignments.set(index, Optional.ofNullable(instance));
         }
         if (service.singleWriter() && !slots.isEmpty()) {
-            // A reload must not put a new writer into service before WriterHandover does.
+            // Leave the new writer out of the file. Otherwise, a reload could put it into service
+            // before WriterHandover has closed the connections to the old writer.
             unassigned.clear();
         }
         int index = 0;

@@ -41,8 +41,8 @@ public record SlotPlan(
         List<SlotChange> additions,
         List<SlotChange> cleanups,
         List<DesiredServer> unplaced) {
-    // A slot that is taken out of service keeps its address for this long, so that restoring a
-    // flapping instance takes one command instead of four.
+    // After a slot is taken out of service, it keeps its address for this long. If a flapping
+    // instance returns within that time, restoring it takes one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
     /**
@@ -98,8 +98,10 @@ public record SlotPlan(
     }
 
     /**
-     * Returns the slots without those that have finished draining. The plan then neither frees nor
-     * reassigns them, which is required for backends whose slots cannot be reused.
+     * Returns the slots that are not retired. A slot is retired if it is out of service, has no
+     * connections, and still has the address of an instance that is no longer desired. Hiding these
+     * slots keeps the plan from freeing or reassigning them in a backend whose slots cannot be
+     * reused.
      */
     private static List<Slot> withoutRetired(
             List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {

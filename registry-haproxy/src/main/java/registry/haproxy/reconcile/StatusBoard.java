@@ -149,7 +149,11 @@ public final class StatusBoard {
         AtomicFile.write(file, Json.writePretty(latest));
     }
 
-    /** Returns the generated frontends that send requests to a service, with their conditions. */
+    /**
+     * Returns the routes to a service through the generated frontends. Each entry has the
+     * frontend's name and bind addresses. An entry for a {@code route} setting also has the hosts
+     * and paths to match.
+     */
     static ArrayNode routes(ControllerConfig config, ServiceConfig service) {
         ArrayNode routes = Json.mapper().createArrayNode();
         if (!service.bind().isEmpty()) {

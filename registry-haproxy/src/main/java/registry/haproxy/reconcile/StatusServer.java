@@ -53,8 +53,9 @@ public final class StatusServer implements AutoCloseable {
     }
 
     /**
-     * Returns whether a request may be part of a DNS rebinding attack: it comes from a browser, and
-     * its {@code Host} is a domain name with a dot.
+     * Returns whether a request may be part of a DNS rebinding attack. That is the case if it comes
+     * from a browser and its {@code Host} header is neither an IP address nor an unqualified host
+     * name.
      */
     private static boolean isDnsRebinding(Headers headers) {
         String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");

@@ -46,11 +46,14 @@ final class StickTables {
     }
 
     /**
-     * Returns the configuration with a local peer for each table that has no peers.
+     * Returns the configuration with a generated {@code peers} section that is used by every stick
+     * table without a {@code peers} option. Returns the configuration unchanged if there is no such
+     * table.
      *
      * @param bind the {@code bind} line of the local peer
-     * @param parsesTwice true for HAProxy 3.1 and later, which parse the file twice and warn in the
-     *     first pass that {@code HAPROXY_LOCALPEER} is not set
+     * @param parsesTwice true for HAProxy 3.1 and later, which parse the file twice. {@code
+     *     HAPROXY_LOCALPEER} is not set in the first pass, so the variable needs a default value to
+     *     avoid a warning.
      */
     static String addLocalPeer(String config, String bind, boolean parsesTwice) {
         Matcher tables = TABLE_WITHOUT_PEERS.matcher(config);

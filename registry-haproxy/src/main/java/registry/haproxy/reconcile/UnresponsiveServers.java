@@ -21,8 +21,9 @@ final class UnresponsiveServers {
     private UnresponsiveServers() {}
 
     /**
-     * Returns whether the backend is generated, HAProxy's check timed out, and the registry reports
-     * the server as critical.
+     * Returns whether a server is unresponsive: HAProxy's health check has timed out, and the
+     * registry reports the instance as critical. Always returns false for a backend that the user
+     * wrote, because such a backend may not retry aborted requests.
      */
     static boolean isUnresponsive(
             ConfigRenderer renderer, DesiredState desired, ServiceConfig service, Slot slot) {

@@ -14,18 +14,19 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.SlotChange;
 
 /**
- * Replaces the writer of a {@code single_writer} service without letting HAProxy be connected to
- * two of its instances at the same time.
+ * Switches a {@code single_writer} service from one instance to another, without letting HAProxy be
+ * connected to both at the same time. The one instance that receives the service's traffic is
+ * called the <em>writer</em>.
  *
  * <ol>
  *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the
  *       current worker.
- *   <li>The configuration file is written without a writer, because {@link SlotLayout} lists a
- *       writer only while it is in service. A reload can then neither restore the old writer nor
- *       start the new one.
+ *   <li>The configuration file is rewritten with neither instance, because {@link SlotLayout} lists
+ *       a writer only while it is in service. A reload can then neither restore the old writer nor
+ *       enable the new one.
  *   <li>The connections in the old workers are closed. This requires the master socket; without it,
  *       they stay open.
- *   <li>A later pass finds no connection in any worker and puts the new writer into service.
+ *   <li>When a later pass finds no connection in any worker, it puts the new writer into service.
  * </ol>
  *
  * <p>Each step is derived from HAProxy's state, so a handover continues after a restart.
@@ -58,12 +59,13 @@ final class WriterHandover {
     }
 
     /**
-     * Closes connections in old workers, and returns the changes for the new writers that can be
-     * put into service now. Call it after the configuration file has been written.
+     * Advances the pending handovers. Closes the connections to each affected backend in the old
+     * workers, and returns the changes that enable the new writers of the backends that had no
+     * connections left. Call this after the configuration file has been written.
      *
-     * @param current a session with the worker that the plans were made for
-     * @param master the master CLI, or null if there is no master socket, in which case connections
-     *     in old workers stay open
+     * @param current a session with the worker for which the plans were computed
+     * @param master the master CLI, or null if there is no master socket. If null, connections in
+     *     old workers stay open.
      * @throws IOException if a worker does not respond, and may therefore still have connections
      */
     static List<SlotChange> advance(
@@ -105,8 +107,8 @@ final class WriterHandover {
      * assigned a server yet.
      */
     private static List<String> streams(Session worker, String backend) throws IOException {
-        // Read the servers first, because Slot.parse detects an error reply. An error reply to
-        // "show sess" would look like an empty list.
+        // Send "show servers state" first, because Slot.parse throws an exception if the reply is
+        // an error. An error reply to "show sess" would be mistaken for an empty list of streams.
         Set<String> servers =
                 Slot.parse(worker.send("show servers state"))
                         .getOrDefault(backend, List.of())

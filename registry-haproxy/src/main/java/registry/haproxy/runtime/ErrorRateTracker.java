@@ -47,7 +47,8 @@ public final class ErrorRateTracker {
             readCounts(session, now);
             return;
         }
-        // Server rows are expensive to read, and without traffic their counters have not changed.
+        // There has been no recent traffic, so the counters cannot have changed. Reuse their last
+        // values, because reading the statistics of every server is expensive.
         for (Map<String, List<Sample>> backend : samples.values()) {
             for (List<Sample> window : backend.values()) {
                 Sample last = window.getLast();
@@ -133,8 +134,9 @@ public final class ErrorRateTracker {
     }
 
     /**
-     * Returns whether the server has stopped responding. That is the case if it sent no response in
-     * the whole window, although it received at least three requests more than five seconds ago.
+     * Returns whether the server has stopped responding. Two conditions must hold: the server sent
+     * no response during the window, and at least three of the window's requests reached it more
+     * than five seconds ago.
      */
     private static boolean isStuck(List<Sample> window) {
         Sample first = window.getFirst();

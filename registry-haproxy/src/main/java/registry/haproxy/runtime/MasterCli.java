@@ -46,8 +46,9 @@ public record MasterCli(Session socket) {
         }
 
         /**
-         * Returns the old workers other than the given one. HAProxy 3.1 and later list the serving
-         * worker as old during a reload, and after a reload has failed.
+         * Returns the PIDs of the old workers, excluding {@code worker}. Pass the PID of the worker
+         * that is serving traffic. HAProxy 3.1 and later list that worker as old during a reload
+         * and after a failed reload.
          */
         public List<Long> oldExcept(long worker) {
             return old.stream().filter(pid -> pid != worker).toList();

@@ -5,8 +5,9 @@ import java.io.IOException;
 /** A client for HAProxy's runtime API. See section 9.3 of the HAProxy 2.6 management guide. */
 public interface RuntimeApi {
     /**
-     * Opens a session with the current worker. A direct connection stays with that process until it
-     * is closed, even across a reload.
+     * Opens a session with the current worker. A session on the worker's own socket stays connected
+     * to the same process, even after a reload has replaced that worker. A session that is relayed
+     * through the master does not.
      */
     Session connect() throws IOException;
 

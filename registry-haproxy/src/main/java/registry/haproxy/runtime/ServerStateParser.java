@@ -30,7 +30,11 @@ public final class ServerStateParser {
     private final Map<String, Integer> columns = new HashMap<>();
     private final Map<String, InetAddress> addresses = new HashMap<>();
 
-    /** The offset of each field of the current row, followed by the offset after the row. */
+    /**
+     * The position in {@code reply} at which each field of the current row starts. One extra
+     * element holds the position at which a further field would start, so that the last field has
+     * an end too.
+     */
     private int[] offsets = {};
 
     private ServerStateParser(String reply) {

@@ -48,7 +48,8 @@ public record Slot(
     private static final int AGENT_ENABLED = 0x04;
     // These are L4TOUT, L6TOUT and L7TOUT in HAProxy's enum healthcheck_status.
     private static final Set<Integer> TIMEOUT_STATUSES = Set.of(7, 10, 12);
-    // These are UNKNOWN, INI, L4OK, L6OK, L7OKD and PROCOK in enum healthcheck_status.
+    // These check statuses mean that the check has passed or has not run yet. They are UNKNOWN,
+    // INI, L4OK, L6OK, L7OKD and PROCOK in HAProxy's enum healthcheck_status.
     private static final Set<Integer> NOT_FAILED = Set.of(0, 1, 6, 9, 15, 20);
     // This is the srv_op_state value SRV_ST_STARTING.
     private static final int STARTING = 1;

@@ -137,7 +137,8 @@ public record SlotChange(String description, List<Command> commands) {
         for (Command command : commands) {
             extended.add(command);
             if (command.text().startsWith("add server ")) {
-                // This computes the cookies of all servers in the backend.
+                // This command makes HAProxy recompute the dynamic cookies of all servers in the
+                // backend, including the new one.
                 extended.add(new Command("enable dynamic-cookie backend " + backend, EMPTY_REPLY));
             }
         }
@@ -181,7 +182,10 @@ public record SlotChange(String description, List<Command> commands) {
                 List.of(new Command("del server " + server, DELETED_REPLY)));
     }
 
-    /** Returns a change that resets a slot without connections to the placeholder address. */
+    /**
+     * Returns a change that marks a slot as unused by giving it the placeholder address. The slot
+     * must have no connections.
+     */
     public static SlotChange free(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
@@ -209,8 +213,9 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns the commands that set the administrative state. An agent check would override that
-     * state, so the agent check is enabled for {@code ready} and disabled for the other states.
+     * Returns the commands that set the server's administrative state. If the server has an {@code
+     * agent-check}, that check would override the state. The commands therefore disable the check
+     * for {@code drain} and {@code maint}, and enable it for {@code ready}.
      */
     private static List<Command> state(String backend, Slot slot, String state) {
         String server = server(backend, slot);
@@ -220,9 +225,10 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns the command that sets the address and port. HAProxy silently reduces the port modulo
-     * 65536, so the reply must confirm the requested port. HAProxy 2.6 mentions unchanged values in
-     * the reply, and HAProxy 3 omits them.
+     * Returns the command that sets the server's address and port. HAProxy silently reduces the
+     * port modulo 65536, so the command fails if the reply reports a change to any other port. The
+     * reply pattern accepts two formats: HAProxy 2.6 says which values were unchanged, and HAProxy
+     * 3 omits them.
      */
     private static Command address(String server, Endpoint endpoint) {
         String success =

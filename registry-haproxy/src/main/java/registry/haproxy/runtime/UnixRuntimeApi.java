@@ -66,8 +66,8 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     /**
-     * Reads until HAProxy closes the connection or, if {@code untilPrompt} is true, sends its
-     * prompt.
+     * Reads a reply until HAProxy closes the connection. If {@code untilPrompt} is true, also stops
+     * when the reply ends with HAProxy's prompt.
      */
     private static Reply read(UnixSocket connection, boolean untilPrompt) throws IOException {
         var reply = new Reply();

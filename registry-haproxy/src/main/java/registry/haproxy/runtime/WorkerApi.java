@@ -43,8 +43,8 @@ public final class WorkerApi implements RuntimeApi {
     }
 
     /**
-     * Connects to the worker, trying the socket that {@link AdminSocket} added before the
-     * configured one.
+     * Connects to the worker without going through the master. Tries the additional socket of
+     * {@link AdminSocket} first, if it exists, and then the configured socket.
      */
     private static Session connectDirectly(Path socket) throws IOException {
         Path alternative = AdminSocket.alternative(socket);

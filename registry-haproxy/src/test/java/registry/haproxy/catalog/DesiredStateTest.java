@@ -109,7 +109,10 @@ class DesiredStateTest {
         assertThat(open().instances(service(""))).contains(draining(1).instances());
     }
 
-    /** The cached instances have the same key but belong to a different query. */
+    /**
+     * The cached instances must be ignored if a service keeps its key but its query changes, for
+     * example to another service name or tag.
+     */
     @Test
     void ignoresCacheWhenQueryChanges() throws IOException {
         DesiredState state = open();
@@ -185,8 +188,9 @@ class DesiredStateTest {
     }
 
     /**
-     * A mass deregistration spans several responses. All of its instances must be kept, not only
-     * the last one.
+     * When many instances are deregistered together, the removals can arrive in several responses.
+     * If no instance is left, the fallback must include all of the recently removed instances, not
+     * only the last one.
      */
     @Test
     void keepsAllInstancesThatDisappearTogether() {
@@ -273,8 +277,9 @@ class DesiredStateTest {
     }
 
     /**
-     * Deregistered instances must be dropped even if most services lose theirs together, as when a
-     * node is drained. Other processes may reuse their ports.
+     * Deregistered instances must be dropped even if most services lose their instances at the same
+     * time, as happens when a node is drained. Other processes may reuse the ports of those
+     * instances.
      */
     @Test
     void dropsInstancesWhenMostServicesAreDeregistered() {

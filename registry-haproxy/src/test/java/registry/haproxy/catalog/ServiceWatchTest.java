@@ -51,8 +51,10 @@ class ServiceWatchTest {
     }
 
     /**
-     * Starts a fake agent that sends these responses in order and then stops responding. Each is
-     * written as {@code index} or {@code status/index}.
+     * Starts a fake agent that sends the given responses in order and then stops responding.
+     *
+     * @param responses each has the form {@code index} or {@code status/index}. The default status
+     *     is 200, and the index {@code none} omits the {@code X-Consul-Index} header.
      */
     private URI agent(String... responses) throws IOException {
         var server =
@@ -154,7 +156,10 @@ class ServiceWatchTest {
         awaitIndexes("0", "5");
     }
 
-    /** A frozen agent keeps its connections open and never responds. */
+    /**
+     * The watch must switch to the next agent if the current one freezes. A frozen agent keeps its
+     * connections open but never responds.
+     */
     @Test
     void failsOverWhenQueryTimesOut() throws IOException {
         URI frozen = agent("5");

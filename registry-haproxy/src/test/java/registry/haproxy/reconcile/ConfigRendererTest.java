@@ -233,9 +233,9 @@ class ConfigRendererTest {
     }
 
     /**
-     * The generated file must be validated together with the other files that HAProxy loads. As
-     * with Red Hat's systemd unit, HAProxy loads a main file and a directory. The generated file is
-     * in that directory.
+     * The generated file must be validated together with the other files that HAProxy loads. This
+     * test uses the layout of Red Hat's systemd unit, which loads a main file and a {@code conf.d}
+     * directory. The generated file is written to that directory.
      */
     @Test
     void validatesTogetherWithOtherConfigFiles() throws IOException {

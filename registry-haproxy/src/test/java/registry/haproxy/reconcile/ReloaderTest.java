@@ -92,7 +92,8 @@ class ReloaderTest {
         failing = true;
         stepFor(Duration.ofHours(1));
         assertThat(requested).isEqualTo(7);
-        // A different version would fail on the same port, so it is not tried either.
+        // The backoff applies to other configuration versions too, because the cause of the
+        // failure, such as a port in use, would also affect them.
         step(6, TEXT, 0);
         assertThat(requested).isEqualTo(7);
         reloader.clearRejection();

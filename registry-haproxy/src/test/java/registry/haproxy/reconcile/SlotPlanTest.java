@@ -43,8 +43,8 @@ class SlotPlanTest {
     }
 
     /**
-     * Returns a slot that is in service. The admin state 4 is left over from "disabled" in the
-     * configuration.
+     * Returns a slot that is in service. Its admin state is 4 (CMAINT), because HAProxy keeps that
+     * bit set on a server that was configured as "disabled", even after the server is enabled.
      */
     private static Slot ready(int number, int lastOctet) {
         return new Slot(3, number, "srv" + number, endpoint(lastOctet), 4, 2, 1, 100, 0, 0);
@@ -335,9 +335,9 @@ class SlotPlanTest {
                         .as("seed %d", seed)
                         .isEqualTo(desiredServer.draining());
             }
-            // If every instance was given a slot, a second plan must have nothing to add. This is
-            // not required otherwise, because the second plan may use slots that the first plan
-            // has freed.
+            // If the first plan placed every instance, a second plan must have nothing to add. If
+            // some instances were left unplaced, a second plan may put them into the slots that
+            // the first plan freed.
             if (plan.unplaced().isEmpty()) {
                 assertThat(plan(instances, after, connected.toArray(String[]::new)).additions())
                         .as("seed %d", seed)

@@ -99,7 +99,12 @@ class StatusBoardTest {
         assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
     }
 
-    /** Feeds the tracker HAProxy's session, request and error counters at the given time. */
+    /**
+     * Makes the error rate tracker take a sample of the given counters.
+     *
+     * @param seconds the time of the sample
+     * @param rows space-separated rows of the form {@code backend,server,stot,req_tot,hrsp_5xx}
+     */
     private void sampleCounters(int seconds, String rows) throws IOException {
         String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
         errorRates.sample(

@@ -11,7 +11,10 @@ import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 
 class SlotChangeTest {
-    /** The rows are replies of HAProxy 2.6 and 3.0 to an address change. */
+    /**
+     * Each row has the expected result, followed by a reply that HAProxy 2.6 or 3.0 sends to {@code
+     * set server ... addr}.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -19,7 +19,10 @@ public final class AclDenials {
 
     private record Occurrences(long count, long nanos) {}
 
-    /** The length to which names are truncated. A truncated name is recorded as a prefix. */
+    /**
+     * The maximum length of a recorded resource name. A longer name is truncated and recorded as a
+     * name prefix.
+     */
     private static final int MAX_NAME_LENGTH = 512;
 
     private static final BoundedCache<MissingPermission, Occurrences> COUNTS =

@@ -63,7 +63,7 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * Requires a permission for all names that start with the permission's name.
+     * Requires a permission on every name that has {@code permission.name()} as a prefix.
      *
      * @throws ApiException {@code FORBIDDEN} if the permission is missing for any such name
      */
@@ -72,9 +72,9 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * Requires a permission for all names that start with the permission's name.
+     * Requires a permission on every name that has {@code permission.name()} as a prefix.
      *
-     * @param requestedName the name to use in the error message
+     * @param requestedName the name that the error message shows instead of the prefix
      * @throws ApiException {@code FORBIDDEN} if the permission is missing for any such name
      */
     public void requirePrefix(Permission permission, String requestedName) {

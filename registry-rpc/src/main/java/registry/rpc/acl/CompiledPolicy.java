@@ -24,7 +24,7 @@ public final class CompiledPolicy {
 
     public static final CompiledPolicy ALL = of(EVERYTHING, false);
 
-    /** The rules of each resource, indexed by its ordinal. */
+    /** The rules for each resource type, indexed by {@code Resource.ordinal()}. */
     private final List<ResourceRules> resources;
 
     /**
@@ -187,8 +187,9 @@ public final class CompiledPolicy {
         private Rule longestPrefixRule(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();
             while (!name.startsWith(candidate.name())) {
-                // A matching prefix cannot be longer than the common prefix of the name and the
-                // candidate.
+                // The candidate is not a prefix of the name. Any matching prefix must also be a
+                // prefix of the candidate, so continue the search from the part that the two have
+                // in common.
                 candidate =
                         prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
                                 .getValue();

@@ -17,8 +17,8 @@ public record ResolvedToken(
         DefaultPolicy defaultPolicy,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String expirationTime) {
     /**
-     * Returns whether the token has expired. Servers delete expired tokens, but an agent that
-     * cannot reach them must check its cached copy.
+     * Returns whether the token has expired. Agents use this to check cached tokens, because an
+     * agent that cannot reach the servers does not learn that they have deleted an expired token.
      */
     public boolean hasExpired() {
         return !expirationTime.isEmpty() && Instant.now().isAfter(Instant.parse(expirationTime));

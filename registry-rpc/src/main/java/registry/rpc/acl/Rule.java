@@ -17,7 +17,8 @@ import registry.common.hcl.HclParser;
  * One rule of an ACL policy.
  *
  * @param prefix whether the rule applies to all names that start with {@code name}
- * @param name the name or prefix. A resource without names uses the empty prefix.
+ * @param name the name or prefix that the rule applies to. For a resource type that has no names,
+ *     such as {@code operator}, {@code name} is empty and {@code prefix} is true.
  */
 public record Rule(Resource resource, boolean prefix, String name, AccessLevel access) {
     private static final String PREFIX = "_prefix";

@@ -38,7 +38,10 @@ public record Admission(
         NONE,
         /** The peer may gossip, or send requests as a client agent of this datacenter. */
         CLIENT,
-        /** The peer may also send requests from another datacenter. */
+        /**
+         * The peer may also act as a server of another datacenter that forwards requests to this
+         * one.
+         */
         FEDERATED,
         /** The peer may also take part in Raft and forward requests to the leader. */
         SERVER
@@ -62,9 +65,9 @@ public record Admission(
     }
 
     /**
-     * The credentials that a peer proved during the handshake.
+     * The credentials that a peer presented during the handshake.
      *
-     * @param key whether the peer proved that it has a key of the keyring
+     * @param key whether the peer proved that it has one of this node's gossip keys
      */
     public record Credentials(boolean key, Tls tls) {}
 

@@ -70,9 +70,9 @@ public final class DatagramCipher {
     }
 
     /**
-     * Decrypts a datagram. Returns null if it uses an unknown key, fails authentication or is a
-     * replay. An unencrypted datagram is returned unchanged if encryption is optional, and
-     * otherwise results in null.
+     * Decrypts a datagram. Returns null if the datagram uses an unknown key, fails authentication,
+     * is a replay, or was sent by this process. An unencrypted datagram is returned unchanged if
+     * encryption is optional, and otherwise results in null.
      */
     public byte @Nullable [] open(byte[] datagram, int length) {
         ByteBuffer in = ByteBuffer.wrap(datagram, 0, length);

@@ -65,8 +65,9 @@ public final class Keyring {
      * Opens the keyring file, or creates it with the configured key.
      *
      * <p>The file normally takes precedence over the configured key, because keys are rotated at
-     * run time. However, the configured key replaces a {@linkplain #confirm provisional} file. The
-     * key in such a file has never been used to join other members, so it may be wrong.
+     * run time. The exception is a {@linkplain #confirm provisional} file, whose key this node has
+     * never used to join other members. That key may be wrong, so it is replaced by the configured
+     * key.
      *
      * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring
      *     only in memory
@@ -109,8 +110,9 @@ public final class Keyring {
     }
 
     /**
-     * Returns a fingerprint of the keys. It is stored in the provisional marker file, so that the
-     * marker no longer applies if the keyring file is edited.
+     * Returns a fingerprint of the keys for the marker file that identifies the keyring file as
+     * provisional. If an operator changes the keys in the keyring file, the fingerprint no longer
+     * matches and the marker is ignored.
      */
     private static byte[] fingerprint(List<GossipKey> keys) {
         return Json.write(keys.stream().map(GossipKey::id).toList());
@@ -121,7 +123,10 @@ public final class Keyring {
         return Files.exists(marker) && Arrays.equals(Files.readAllBytes(marker), fingerprint(keys));
     }
 
-    /** Returns whether the keyring file is still provisional; see {@link #confirm}. */
+    /**
+     * Returns whether the keyring file is provisional, which means that this node has not yet used
+     * its key to join other members. See {@link #confirm}.
+     */
     public boolean isProvisional() {
         return provisional;
     }
@@ -174,7 +179,7 @@ public final class Keyring {
         return !keys.isEmpty();
     }
 
-    /** Returns whether unencrypted traffic is neither sent nor accepted. */
+    /** Returns whether encryption is enforced for both incoming and outgoing traffic. */
     public boolean isStrict() {
         return isEnabled() && config.verifyIncoming() && config.verifyOutgoing();
     }

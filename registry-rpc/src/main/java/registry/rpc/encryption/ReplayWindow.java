@@ -12,7 +12,7 @@ final class ReplayWindow {
     @GuardedBy("this")
     private long highest = -1;
 
-    private long seen; // Bit n is set if highest - n was accepted.
+    private long seen; // Bit n is set if sequence number (highest - n) has been accepted.
 
     synchronized boolean accepts(long number) {
         if (number < 0) {

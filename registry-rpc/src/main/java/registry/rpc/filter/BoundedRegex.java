@@ -52,8 +52,8 @@ public final class BoundedRegex {
     private long operandSize;
 
     /**
-     * The size that each enclosing group had reached when its nested group was opened, innermost
-     * first.
+     * A stack of the sizes of the enclosing groups. The current size is pushed at each opening
+     * parenthesis and popped at the matching closing parenthesis.
      */
     private final Deque<Long> enclosingSizes = new ArrayDeque<>();
 
@@ -134,7 +134,8 @@ public final class BoundedRegex {
 
     private void scanClass() {
         accept('^');
-        // A bracket at the first position is a literal.
+        // A "]" at the start of a character class is a literal, so read one element before
+        // checking for the end of the class.
         do {
             if (accept(NAMED_CLASS)) {
                 addOperand();

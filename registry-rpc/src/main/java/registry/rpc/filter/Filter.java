@@ -133,7 +133,10 @@ public final class Filter {
         };
     }
 
-    /** Compiles a match on the record field that the selector names at position {@code depth}. */
+    /**
+     * Compiles a match on one field of a record. The field's name is the selector element at index
+     * {@code depth}.
+     */
     private static Predicate<Object> field(Match match, int depth, JavaType record)
             throws FilterParser.FilterSyntaxException {
         AnnotatedMember member =

@@ -71,8 +71,11 @@ public interface MembershipView {
     enum State {
         /**
          * The state of the local agent before its startup has completed. This state is not gossiped
-         * to other members. The leader also assigns it internally to a member whose catalog node
-         * must be left unchanged for now.
+         * to other members.
+         *
+         * <p>The leader also uses this state as a placeholder while it cannot yet decide whether a
+         * member is alive in this cluster. The leader does not update the catalog node of a member
+         * in this state.
          */
         STARTING,
         ALIVE,
@@ -83,7 +86,7 @@ public interface MembershipView {
 
     /** The result of {@link #probe}. */
     enum ProbeResult {
-        /** The node's agent responded and does not belong to another cluster. */
+        /** The node's agent is running, and it is not a member of a different cluster. */
         RUNNING,
 
         /** The host is up, but its agent is stopped, starting or leaving. */
@@ -133,6 +136,9 @@ public interface MembershipView {
      */
     void onChange(Runnable listener);
 
-    /** Replaces this node's metadata and sends it to all members. Does not block. */
+    /**
+     * Publishes metadata about this node to all members, replacing the metadata of the previous
+     * call. Does not block.
+     */
     void publish(SortedMap<String, String> facts);
 }

@@ -35,8 +35,8 @@ public record ServerIdentity(
     }
 
     /**
-     * Returns the entry of {@code predecessors} for the given cluster. Returns empty if this server
-     * does not report that its cluster has replaced that cluster.
+     * Returns this server's claim that its cluster has replaced the cluster {@code clusterId}, or
+     * empty if it makes no such claim. The claim is the matching entry of {@code predecessors}.
      */
     public Optional<Predecessor> claimOn(String clusterId) {
         return predecessors.stream()
@@ -45,14 +45,16 @@ public record ServerIdentity(
     }
 
     /**
-     * Returns whether this server's state proves that a recovery with {@code peers.json} ran on a
-     * copy of a disk, and so did not replace this server's cluster. Call this only on a server of
-     * the cluster that {@code claim} names. Either of these conditions is proof:
+     * Returns whether this server's state disproves the claim that its cluster was replaced by a
+     * recovery with {@code peers.json}. A claim is false if the recovery ran on a copy of a
+     * server's disk. Call this only on a server of the cluster that {@code claim} names.
+     *
+     * <p>The claim is disproved in either of these cases:
      *
      * <ul>
-     *   <li>This server has the same Raft ID as the recovered server, so the original is still
-     *       running.
-     *   <li>This server knows a leader, and the recovered server's Raft ID is not among its peers.
+     *   <li>This server has the Raft ID that the recovered server had before the recovery. The
+     *       original server is therefore still running.
+     *   <li>This server knows a leader, and none of its Raft peers has that Raft ID.
      * </ul>
      *
      * @param claim the cluster that the recovered server reports having replaced

@@ -86,9 +86,11 @@ public final class ServerIdentityPoller implements AutoCloseable {
     }
 
     /**
-     * Returns the unverified RPC addresses of the servers in gossip, with the state of each.
-     * Servers that have left are omitted. If there are more than 64, servers at join addresses are
-     * preferred, followed by live servers.
+     * Returns the RPC addresses that servers advertise in gossip, each with the server's gossip
+     * state. The addresses have not been verified. Servers that have left are omitted.
+     *
+     * <p>At most 64 addresses are returned. Servers at this agent's join addresses have the highest
+     * priority, followed by live servers.
      */
     public static Map<String, MembershipView.State> proposedAddresses(MembershipView members) {
         Set<String> joinTargets = members.joinTargets();
@@ -111,7 +113,8 @@ public final class ServerIdentityPoller implements AutoCloseable {
     }
 
     /**
-     * Keeps connections to exactly these addresses, and sends a request on each. Does not block.
+     * Requests the identity of the server at each address. Opens connections to new addresses, and
+     * closes connections to addresses that are no longer in the set. Does not block.
      *
      * @param addresses RPC addresses as {@code ip:port}
      */
@@ -171,7 +174,10 @@ public final class ServerIdentityPoller implements AutoCloseable {
             identify(connection);
         }
 
-        /** Sends a request, unless one is already waiting for its response on this connection. */
+        /**
+         * Requests the server's identity, unless an earlier request on this connection is still
+         * pending.
+         */
         void identify(PeerConnection connection) {
             if (awaited.getAndSet(connection) == connection) {
                 return;

@@ -54,7 +54,10 @@ final class Connections implements AutoCloseable {
     private final Keyring keys;
     private final Set<PeerConnection> open = ConcurrentHashMap.newKeySet();
 
-    /** The incoming connections of protocols that allow only one per peer, by peer ID. */
+    /**
+     * The incoming connections of server-only protocols, keyed by peer ID. Each peer may have only
+     * one such connection.
+     */
     private final ConcurrentMap<String, PeerConnection> onePerPeer = new ConcurrentHashMap<>();
 
     /** The sockets whose handshake is in progress, with their {@link System#nanoTime} deadlines. */
@@ -116,8 +119,8 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Returns whether the connection is cluster-scoped and this node's cluster ID has changed since
-     * it was opened.
+     * Returns whether a connection must be closed because this node's cluster ID no longer matches
+     * the peer's. Always returns false for protocols that work across clusters.
      */
     boolean isObsolete(PeerConnection connection) {
         return !matchesLocalCluster(connection.cluster(), connection.protocol());

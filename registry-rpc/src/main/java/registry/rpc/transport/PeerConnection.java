@@ -91,8 +91,9 @@ public final class PeerConnection {
         private byte[] body = ByteArrays.NONE;
 
         /**
-         * The memory quota held by this request, or null if it holds none. A small request needs no
-         * quota while the connection's other active requests use little memory.
+         * The permit for this request's share of the memory quota, or null if it has none. A small
+         * request needs no permit as long as the other active requests on this connection are also
+         * small in total.
          */
         private ClientQuota.@Nullable Permit permit;
 
@@ -250,7 +251,8 @@ public final class PeerConnection {
      * @param fromServer whether this is an incoming connection from a peer that was admitted as a
      *     server
      * @param onClose called when the connection closes, before the handler is notified
-     * @param pingIntervalNanos the time without an incoming frame after which a ping is sent
+     * @param pingIntervalNanos the time without an incoming frame after which a ping is sent. It is
+     *     multiplied by {@code IDLE_PING_FACTOR} while the connection is idle.
      */
     PeerConnection(
             PeerHandshake handshake,
@@ -459,7 +461,7 @@ public final class PeerConnection {
         } else {
             in.skipNBytes(
                     length); // The frame is a ping, a pong, or the response to a call that is no
-                             // longer pending.
+            // longer pending.
         }
         lastRead = System.nanoTime();
         expectingResponse = false;

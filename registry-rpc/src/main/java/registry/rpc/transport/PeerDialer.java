@@ -29,9 +29,9 @@ public final class PeerDialer implements AutoCloseable {
     private static final long MIN_RECONNECT_DELAY_MILLIS = 20;
 
     /**
-     * The initial handshake timeout. The timeout doubles after each failure, up to a maximum.
-     * Otherwise an overloaded peer would keep spending time on handshakes that time out before they
-     * complete.
+     * The handshake timeout of the first connection attempt. The timeout doubles after each failed
+     * attempt, up to {@code MAX_HANDSHAKE_TIMEOUT_NANOS}. With a short fixed timeout, an overloaded
+     * peer would keep starting handshakes and never complete one.
      */
     private static final long INITIAL_HANDSHAKE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -66,7 +66,10 @@ public final class PeerDialer implements AutoCloseable {
         Thread.ofVirtual().name("transport-dial").start(this::loop);
     }
 
-    /** Returns the open connection, or null if there is none. */
+    /**
+     * Returns the open connection, or null if there is none. Also returns null if the connection is
+     * about to be closed because this node's cluster ID has changed.
+     */
     public @Nullable PeerConnection connection() {
         PeerConnection connection = current;
         return connection != null && connection.isOpen() && !connections.isObsolete(connection)

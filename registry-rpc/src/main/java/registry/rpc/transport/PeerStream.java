@@ -123,8 +123,8 @@ record PeerStream(
         try {
             session = handshake.run(new Handshake.Context(Admission.Port.RPC, binding), in, out);
         } catch (Handshake.NoCommonKeyException e) {
-            // The certificate alone may be sufficient, for example between datacenters with
-            // different gossip keys.
+            // Continue without a gossip key, because the peer may still be admitted based on its
+            // certificate. For example, two datacenters may have different gossip keys.
             session = null;
         }
         return new PeerStream(socket, tls, session == null ? null : session.key(), in, out);

@@ -43,8 +43,9 @@ public record Protocol(
     }
 
     /**
-     * Returns whether only servers may use this protocol. If so, a new incoming connection replaces
-     * the peer's previous one, and connections are pinged at the full rate even when idle.
+     * Returns whether only servers may use this protocol. A server-only protocol allows one
+     * incoming connection per peer, so a new connection replaces the previous one. Its connections
+     * also keep the normal ping interval when they carry no requests.
      */
     boolean isServerOnly() {
         return requiredRole == Role.SERVER;

@@ -114,7 +114,8 @@ public final class TransportTls {
         serverName = config.serverName;
         loaded = new AtomicReference<>(config.files().load(TlsFiles.Trust.CA));
         suites = CipherSuites.enabled(context(), config.cipherSuites);
-        // Under the C1 compiler, ChaCha20 needs a third of AES-GCM's CPU for large messages.
+        // Prefer ChaCha20. Under the C1 JIT compiler, it uses a third as much CPU time as AES-GCM
+        // for large messages.
         Arrays.sort(suites, Comparator.comparing(suite -> !suite.contains("CHACHA20")));
         warnIfCertificateInvalid();
     }

@@ -183,7 +183,8 @@ class TransportKeysTest {
             session.out().flush();
             try {
                 PeerHandshake.read(new DataInputStream(session.in()));
-                // The call is a request frame: length, kind, ID and type.
+                // Send a request frame without a body. Its fields are the length, frame kind, call
+                // ID and message type.
                 session.out().write(ByteArrays.of(10, (byte) 2, 1L, (byte) 1));
                 session.out().flush();
                 return session.in().read() >= 0;

@@ -93,7 +93,8 @@ class TransportTest {
         PeerConnection connection = awaitConnection(dial("server"));
         assertThat(rejectionOf(connection, 2, 1).isOverloaded()).isFalse();
 
-        // The peer has room for two of these requests.
+        // The server's 2 MiB limit for active requests fits two of these requests, but not a
+        // third.
         connection.call((byte) 3, new byte[900_000], 60_000, 0);
         connection.call((byte) 3, new byte[900_000], 60_000, 0);
         await().atMost(20, SECONDS).until(() -> held.size() == 2);
@@ -411,7 +412,10 @@ class TransportTest {
         for (int i = 0; i < 5; i++) {
             silent.add(new Socket(address.getAddress(), address.getPort()));
         }
-        awaitConnection(dial("server")); // The earlier sockets have been accepted by now.
+        awaitConnection(
+                dial(
+                        "server")); // A later connection has succeeded, so the server has accepted
+                                    // the silent sockets.
         long later = System.nanoTime() + SECONDS.toNanos(13);
         server.connections().tick(later, later);
         for (Socket socket : silent) {
@@ -444,7 +448,10 @@ class TransportTest {
         await().atMost(5, SECONDS).until(() -> !peerConnection.isOpen());
     }
 
-    /** Frequent pings would waste bandwidth between datacenters. */
+    /**
+     * An idle client connection is pinged rarely, to save bandwidth between datacenters. It must
+     * therefore not time out unless it is waiting for a response.
+     */
     @Test
     void idleClientConnectionTimesOutOnlyAfterRequest() {
         Protocol protocol = clientProtocol("client");

@@ -220,7 +220,10 @@ class TransportTlsTest {
                 dial(tls("client", false, true, ""), at), at, "is not signed by a CA in ");
     }
 
-    /** A client certificate must not be accepted as a server certificate in either direction. */
+    /**
+     * A dialer must reject a server that presents a client certificate. A server must also reject a
+     * peer that presents a client certificate for a server-only protocol.
+     */
     @Test
     void rejectsClientCertificateInServerRole() throws Exception {
         InetSocketAddress client = serve(tls("client", true, true, NAME), false);
@@ -288,7 +291,10 @@ class TransportTlsTest {
         assertConnects(dial(tls("client", true, true, NAME), at));
     }
 
-    /** Covers {@code auto_encrypt.allow_tls}. */
+    /**
+     * With {@code auto_encrypt.allow_tls}, a peer without a certificate may connect over TLS, but
+     * only as a client agent.
+     */
     @Test
     void limitsPeerWithoutCertificateToClientRole() throws Exception {
         var server =

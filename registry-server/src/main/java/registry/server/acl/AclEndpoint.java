@@ -444,8 +444,8 @@ public record AclEndpoint(
     }
 
     /**
-     * Returns the permission checks that failed on this server. This includes checks that the
-     * {@code warn} default policy allowed with a warning.
+     * Returns the missing permissions that this server has recorded. The list covers both denied
+     * requests and requests that were allowed only because the default policy is {@code warn}.
      */
     private static ReadPlan denials() {
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());

@@ -36,10 +36,11 @@ public final class AclObjects {
     private AclObjects() {}
 
     /**
-     * A type of object that can be linked to: policy or role.
+     * A type of ACL object that tokens or roles can link to. The two types are policy and role.
      *
      * @param linksField the JSON field that holds links to objects of this type
-     * @param table the table, whose first secondary index is by name
+     * @param table the table that stores objects of this type; its first secondary index must be
+     *     keyed by name
      */
     record Kind<R>(String title, String linksField, TableDef<R> table, Function<R, String> name) {
         String lowercaseTitle() {

@@ -150,7 +150,10 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** A command that binds a node to its agent's token, unless the node is already bound. */
+    /**
+     * A command that records which node token may act for a node; see {@code NodeTokenBinder}. It
+     * does nothing if the node is already bound to a token.
+     */
     record BindNode(NodeToken token) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -187,7 +190,10 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** A command that creates a role, or replaces the one with the same ID, and returns it. */
+    /**
+     * A command that creates a role or replaces the role with the same ID. It returns the stored
+     * role.
+     */
     record PutRole(AclRole role, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
@@ -258,7 +264,8 @@ public sealed interface AclOp<T> extends Op<T> {
         }
         R stored = AclTables.put(tx, kind.table(), object);
         if (before != null && !kind.name().apply(before).equals(name)) {
-            // Responses for tokens and roles include the names of linked objects.
+            // Token and role responses include the names of linked objects, so a rename must wake
+            // the blocking queries on both tables.
             AclTables.bumpIndexes(tx, AclTables.TOKENS, AclTables.ROLES);
         }
         return toJson(tx, stored);

@@ -24,9 +24,10 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.StateStore;
 
 /**
- * The replicator of tokens, policies and roles from the primary datacenter. It replicates only
- * while this server is the leader, and also forwards ACL writes to the primary. Tokens are always
- * resolved locally, so they keep working while the primary is unreachable.
+ * The component that replicates tokens, policies and roles from the primary datacenter, and
+ * forwards ACL writes to that datacenter. Replication runs only while this server is the leader.
+ * Tokens are always resolved locally, so they keep working while the primary datacenter is
+ * unreachable.
  *
  * <p>This class is thread-safe.
  */
@@ -152,7 +153,8 @@ public final class AclReplicator implements AutoCloseable {
         if (primary.secret().get().isEmpty()) {
             throw ApiException.rejected("acl.tokens.replication is not set");
         }
-        // A local change may have resolved a conflict, so it forces a full comparison.
+        // Do a full comparison if the local ACLs have changed since the last one, because the
+        // change may have resolved a conflict.
         boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
         long knownIndex = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(Long.toString(knownIndex)));
@@ -180,7 +182,10 @@ public final class AclReplicator implements AutoCloseable {
         }
     }
 
-    /** Proposes commands until no difference remains, and returns the conflicts. */
+    /**
+     * Proposes commands until the local replicas match the primary datacenter's objects. Returns a
+     * description of each object that was skipped because of a conflict.
+     */
     private List<String> apply(AclReplicationPayload remote) {
         while (true) {
             var local = store.current();
@@ -217,8 +222,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private synchronized void recordFailure(String message) {
-        // Log an error only when it occurs twice in a row. A single failure is normal at startup,
-        // before the primary has been discovered.
+        // Log a failure only when the same error occurs twice in a row. A single failure is normal
+        // at startup, before the primary has been discovered.
         if (message.equals(error) && !message.equals(lastLoggedError)) {
             lastLoggedError = message;
             log.warn(

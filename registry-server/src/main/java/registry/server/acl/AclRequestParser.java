@@ -179,7 +179,10 @@ public final class AclRequestParser {
         return () -> copy(requireToken(state, request), description);
     }
 
-    /** Returns the token named in the path, without its links to deleted objects. */
+    /**
+     * Returns the token whose AccessorID is in the request path, or throws if there is none. Links
+     * to deleted policies and roles are removed from the result.
+     */
     private static AclToken requireToken(State state, ServerRequest request) {
         AclToken token = AclTables.token(state, Keys.fold(request.name()));
         if (token == null) {

@@ -22,8 +22,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The tables of tokens, policies and roles. Each table has an index for blocking queries, which is
- * stored under the table's name.
+ * The tables of tokens, policies and roles. Blocking queries on a table use the Raft index that is
+ * stored with the table's name as its key.
  */
 @Deterministic
 public final class AclTables {
@@ -95,7 +95,8 @@ public final class AclTables {
     private AclTables() {}
 
     /**
-     * Returns a token's key in {@link #TOKENS}. AccessorIDs are case-insensitive, secrets are not.
+     * Returns a token's key in {@link #TOKENS}. The key is the AccessorID in lowercase, because
+     * AccessorIDs are case-insensitive, unlike secrets.
      */
     public static String key(AclToken token) {
         return Keys.fold(token.accessorId());
@@ -120,9 +121,8 @@ public final class AclTables {
     }
 
     /**
-     * Returns the digest of the agent token that a node is bound to, or null if the node is not
-     * bound. A bound node rejects the self-generated tokens of other agents; see {@code
-     * NodeTokenBinder}.
+     * Returns the digest of the node token that a node is bound to, or null if the node is not
+     * bound. Once a node is bound, no other node token may act for it; see {@code NodeTokenBinder}.
      */
     public static @Nullable String boundTo(StateView state, String node) {
         NodeToken bound = state.get(NODES, Keys.fold(node));
@@ -161,7 +161,10 @@ public final class AclTables {
                 0);
     }
 
-    /** Returns the unexpired token with the lowercase AccessorID, or null if there is none. */
+    /**
+     * Returns the token with the given AccessorID, or null if the token does not exist or has
+     * expired. The AccessorID must be in lowercase.
+     */
     static @Nullable AclToken token(StateView state, String accessorId) {
         StoredToken row = state.get(TOKENS, accessorId);
         return row == null || row.isExpired(state.time()) ? null : row.token();
@@ -255,7 +258,8 @@ public final class AclTables {
     }
 
     /**
-     * Records that a management token exists. From then on, a bootstrap requires the reset file.
+     * Marks the ACL system as bootstrapped, unless it already is. After that, a bootstrap request
+     * succeeds only if an operator has created the bootstrap reset file.
      */
     public static void markBootstrapped(Tx tx) {
         if (tx.index(BOOTSTRAP) == 0) {

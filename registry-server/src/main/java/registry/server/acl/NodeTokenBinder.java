@@ -15,9 +15,10 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * The leader task that binds each node to the first token that its agent announces in gossip. Any
- * other token announced for that node is treated as the anonymous token until the node is removed
- * from the catalog.
+ * The leader task that binds each node to its agent's node token. An agent generates this token
+ * itself and announces the token's digest in gossip. The first announced token is bound to the node
+ * until the node is removed from the catalog. Any other token that is announced for that node has
+ * only the permissions of the anonymous token.
  */
 public final class NodeTokenBinder {
     private static final Logger log = LoggerFactory.getLogger(NodeTokenBinder.class);
@@ -28,8 +29,8 @@ public final class NodeTokenBinder {
     private final MembershipView members;
 
     /**
-     * The mismatched tokens that have already been logged. The cache is bounded, because a member
-     * can announce any number of digests.
+     * The tokens for which a warning has been logged because their node is bound to a different
+     * token. The cache is bounded, because a member can announce any number of digests.
      */
     private final BoundedCache<NodeToken, Boolean> logged = new BoundedCache<>(1 << 20);
 
@@ -43,7 +44,7 @@ public final class NodeTokenBinder {
         State state = store.current();
         for (MembershipView.Peer member : members.all()) {
             String digest = member.facts().get(StateTokenResolver.NODE_FACT);
-            // The digest can be missing, because an agent announces it shortly after it starts.
+            // The digest is null if the agent has just started and has not announced it yet.
             if (digest != null
                     && member.state() == MembershipView.State.ALIVE
                     && matchesCatalogNode(state, member)) {

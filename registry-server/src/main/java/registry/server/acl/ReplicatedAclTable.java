@@ -21,10 +21,13 @@ import registry.server.state.Tx;
 /**
  * The table that records which tokens, policies and roles are replicas from the primary datacenter.
  *
- * <p>All other objects are <em>local</em>. A replica also becomes local if it is modified while
- * this datacenter has no primary datacenter. Writes to a local object are applied in this
- * datacenter instead of being forwarded. Replication does not overwrite a local object with
- * different content, except for an anonymous token that has no permissions.
+ * <p>All other objects are <em>local</em>. A replica becomes local if it is modified in this
+ * datacenter, which is possible only while replication is not configured. Writes to a local object
+ * are applied in this datacenter instead of being forwarded.
+ *
+ * <p>If a local object differs from the primary datacenter's version, replication does not
+ * overwrite it. The only exception is the anonymous token, which is overwritten if it has no
+ * permissions.
  */
 @Deterministic
 public final class ReplicatedAclTable {
@@ -56,14 +59,20 @@ public final class ReplicatedAclTable {
         };
     }
 
-    /** Returns whether the object exists and is local. */
+    /**
+     * Returns whether the object exists and either was created in this datacenter or has been
+     * modified here since it was replicated.
+     */
     static boolean isLocal(StateView state, TableDef<?> table, String id) {
         String hash = hash(state.get(table, id));
         Copied copy = state.get(REPLICAS, key(table, id));
         return hash != null && (copy == null || !copy.stored().equals(hash));
     }
 
-    /** Returns whether replicas exist and none of them came from {@code cluster}. */
+    /**
+     * Returns whether all existing replicas came from a cluster other than {@code cluster}. Returns
+     * false if there are no replicas.
+     */
     static boolean isDifferentCluster(StateView state, String cluster) {
         var copies = state.table(REPLICAS).rows().values();
         return !copies.isEmpty()
@@ -80,7 +89,10 @@ public final class ReplicatedAclTable {
         tx.put(REPLICAS, new Copied(key(table, id), source, stored, cluster));
     }
 
-    /** Deletes the record of a replica, and the object itself unless it has become local. */
+    /**
+     * Deletes a replicated object and its row in this table. If the object has been modified in
+     * this datacenter, the object is kept and only the row is deleted.
+     */
     static void remove(Tx tx, String key) {
         for (TableDef<?> table : List.of(AclTables.TOKENS, AclTables.ROLES, AclTables.POLICIES)) {
             String id = key.substring(key.indexOf('/') + 1);
@@ -206,8 +218,8 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Returns a command that applies all or part of the difference, or null if there is no
-         * difference.
+         * Returns the next command to propose, or null if the replicas are up to date. The number
+         * of tokens per command is limited, so further commands may be needed.
          */
         AclOp.@Nullable Copy nextCommand() {
             List<String> gone =

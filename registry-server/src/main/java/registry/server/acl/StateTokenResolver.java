@@ -21,8 +21,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * A resolver of token secrets to permissions, based on the replicated state. This class is
- * thread-safe.
+ * A resolver that looks up a token's secret in the replicated state and returns the token's
+ * permissions. This class is thread-safe.
  */
 public final class StateTokenResolver implements TokenResolver {
     /** The gossip metadata key under which a member announces the digest of its node token. */
@@ -35,12 +35,12 @@ public final class StateTokenResolver implements TokenResolver {
     private final Function<String, List<Claim>> nodes;
 
     /**
-     * The resolution results that are valid at one ACL index.
+     * A cache of resolved tokens. It is valid only while the ACL index equals {@code index}.
      *
-     * @param callers the authorizers by secret. Only stored tokens are cached, because node tokens
-     *     depend on gossip and the catalog.
-     * @param rules the compiled rules by their source, so that tokens with the same policies share
-     *     them
+     * @param callers the authorizers, keyed by token secret. Node tokens are not cached, because
+     *     their permissions also depend on gossip and the catalog.
+     * @param rules the compiled rules, keyed by the uncompiled policies, so that tokens with the
+     *     same policies share one instance
      */
     private record ResolutionCache(
             long index,
@@ -121,7 +121,8 @@ public final class StateTokenResolver implements TokenResolver {
             token = claims.isEmpty() ? null : nodeToken(state, claims, digest);
         }
         if (token == null && defaultPolicy == DefaultPolicy.WARN) {
-            // Clients may still send invalid tokens that went unnoticed while ACLs were disabled.
+            // In warn mode, treat an unknown token as a token without rules instead of rejecting
+            // it. Clients may have been sending invalid tokens unnoticed while ACLs were disabled.
             token = AclTables.newToken(Authorizer.UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
         }
         if (token == null) {
@@ -131,13 +132,13 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns the token that an agent has generated for its node, or the anonymous token if no
-     * member has a valid claim to it.
+     * Returns a synthetic token for a secret that an agent has generated for its own node. Returns
+     * the anonymous token if no member has a valid claim to that secret.
      *
      * <p>Digests are public, so a malicious member can announce the digest of another member's
-     * token. The result therefore includes every member with a valid claim, not just the first one.
-     * This prevents a copied digest from taking permissions away from the agent that holds the
-     * secret.
+     * token. If only the first claim counted, that member could take permissions away from the
+     * agent that holds the secret. The token therefore covers the nodes of all members with a valid
+     * claim.
      */
     private AclToken nodeToken(State state, List<Claim> claims, String digest) {
         List<AclGrants.NodeIdentity> identities =
@@ -148,9 +149,9 @@ public final class StateTokenResolver implements TokenResolver {
         if (identities.isEmpty()) {
             return AclTables.anonymous(state);
         }
-        // Under the default policy "allow", do not grant the node identity. Its read rule for all
-        // services would override the default policy and prevent the node from registering
-        // services.
+        // Do not grant node identities under the default policy "allow". A node identity has a
+        // rule that limits all services to read access. That rule would override the default
+        // policy, and the agent could no longer register services.
         var grants =
                 defaultPolicy == DefaultPolicy.ALLOW
                         ? AclGrants.NONE
@@ -159,9 +160,9 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns whether a member may act for the node that it names. If the node is bound to a token,
-     * the digest must match. Otherwise, the node must either be absent from the catalog or have the
-     * member's node ID.
+     * Returns whether a member's node token may act for the node in the claim. If the node is bound
+     * to a token, {@code digest} must be that token's digest. An unbound node must either be absent
+     * from the catalog or have the member's node ID.
      */
     private static boolean ownsNode(State state, Claim claim, String digest) {
         String bound = AclTables.boundTo(state, claim.node());

@@ -201,8 +201,9 @@ final class AuthMethodEndpoint {
     }
 
     /**
-     * Deletes an auth method. For an unknown name no command is proposed, because the command would
-     * raise the feature level unnecessarily.
+     * Deletes an auth method. If the auth method does not exist, this succeeds without proposing a
+     * command. Any auth method command raises the feature level that the cluster requires, which
+     * should not happen for a deletion that has no effect.
      */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");

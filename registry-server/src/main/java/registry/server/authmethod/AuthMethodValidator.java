@@ -11,7 +11,10 @@ import java.util.regex.Pattern;
 import registry.api.ApiException;
 import registry.api.json.GoDuration;
 
-/** Validates auth methods before they are stored. It does not load the JWT library. */
+/**
+ * The validator that checks an auth method before it is stored. It avoids using the JWT library, so
+ * that the library is not loaded until the first login.
+ */
 public final class AuthMethodValidator {
     /**
      * The supported algorithms. All are asymmetric, so that a public key cannot be misused as an

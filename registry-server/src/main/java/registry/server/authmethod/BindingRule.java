@@ -6,11 +6,13 @@ import registry.api.AclGrants;
 import registry.server.state.Deterministic;
 
 /**
- * A rule that grants an identity, role or policy to the logins of an auth method.
+ * A rule that grants an identity, role or policy to the tokens that clients obtain by logging in
+ * with an auth method.
  *
- * @param selector a filter on the mapped claims, or empty to match every login
+ * @param selector a filter expression on the mapped JWT claims, or empty to match every login
  * @param bindType one of {@link Bindings#TYPES}
- * @param bindName the name to bind, which may contain {@code ${value.NAME}} placeholders
+ * @param bindName the name of the identity, role or policy, which may contain {@code ${value.NAME}}
+ *     placeholders
  * @param bindVars the variables of a templated policy, which may contain placeholders
  */
 @Deterministic

@@ -128,8 +128,9 @@ final class Bindings {
             case "role" -> roles.addAll(linksTo(AclTables.ROLES, name));
             case "policy" -> {
                 List<Link> links = linksTo(AclTables.POLICIES, name);
-                // A rule can bind the global-management policy directly only if it names that
-                // policy literally, not through a placeholder.
+                // Never grant the global-management policy if its name came from a placeholder.
+                // Otherwise a claim value alone could select that policy. The rule must spell out
+                // the name.
                 if (!name.equals(rule.bindName())) {
                     links.removeIf(link -> link.id().equals(AclTables.MANAGEMENT));
                 }

@@ -28,8 +28,9 @@ final class ClaimsValidator {
     }
 
     /**
-     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}, or both lists are
-     * empty. A JWT with any other audience was issued for another service.
+     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}, because the JWT was
+     * otherwise issued for another service. If {@code BoundAudiences} is empty, only a JWT without
+     * an audience is accepted.
      */
     private static void validateAudience(List<String> bound, JsonNode claim) {
         List<JsonNode> audiences =

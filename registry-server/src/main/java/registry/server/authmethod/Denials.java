@@ -2,7 +2,7 @@ package registry.server.authmethod;
 
 import registry.api.ApiException;
 
-/** Creates the errors of denied logins and logouts. */
+/** A factory for the "Permission denied" errors that login and logout return. */
 final class Denials {
     private Denials() {}
 

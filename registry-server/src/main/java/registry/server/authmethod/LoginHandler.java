@@ -69,8 +69,9 @@ final class LoginHandler {
         // Fetching keys can take seconds, during which the binding rules may have changed.
         State current = server.store().current();
         AuthMethodOp.Login op = command(current, method, jwt, description);
-        // Skip the limit check when retrying a login that was already applied. Its token may have
-        // used the last slot, and the retry must still receive the stored result.
+        // Skip the token limit check when retrying a login that was already applied. The token
+        // from the first attempt may have brought the count up to the limit, but the retry must
+        // still receive the stored result.
         if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(current, id)).isEmpty()) {
             op.requireAllowed(current);
         }
@@ -130,8 +131,9 @@ final class LoginHandler {
     }
 
     /**
-     * Returns a random UUID whose prefix is derived from the JWT's digest. {@link
-     * AuthMethodOp.Login} uses this prefix to count the tokens of one JWT.
+     * Returns a UUID whose first two groups come from the JWT's digest and whose other groups are
+     * random. {@link AuthMethodOp.Login} uses this prefix to count the tokens that were created
+     * with the same JWT.
      */
     private static String accessorId(String jwtDigest) {
         String prefix = jwtDigest.substring(0, 8) + "-" + jwtDigest.substring(8, 12);

@@ -48,7 +48,7 @@ final class PemParser {
                 || key instanceof RSAPublicKey rsa && rsa.getModulus().bitLength() >= MIN_RSA_BITS;
     }
 
-    /** Returns one or more certificates. */
+    /** Parses all certificates in a PEM string. Throws if the string contains none. */
     static List<Certificate> certificates(String pem) throws CertificateException {
         var in = new ByteArrayInputStream(pem.getBytes(UTF_8));
         List<Certificate> certificates =

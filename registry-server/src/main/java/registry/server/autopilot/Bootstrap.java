@@ -14,25 +14,26 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
  * The protocol by which a server without a cluster joins an existing one or bootstraps a new one.
  *
  * <p>A <em>bootstrap vote</em> consists of a new cluster ID and the Raft IDs of the initial voters.
- * A server casts at most one vote per Raft ID, and syncs it to disk before publishing it. Each
- * server calls {@link #next} repeatedly with the metadata of the other live servers:
+ * A server votes at most once for as long as it keeps its Raft ID, and syncs the vote to disk
+ * before publishing it. Each server calls {@link #next} repeatedly with the metadata of the other
+ * live servers:
  *
  * <ol>
  *   <li>If the server has not voted and exactly one cluster exists, it joins that cluster.
- *   <li>Otherwise it waits until {@code bootstrap_expect} servers with the same setting are known.
- *       Those with the lowest Raft IDs become the initial voters, and the first of them proposes
- *       the vote. With {@code bootstrap_expect} 1, the server votes for itself once it has stopped
- *       looking for an existing cluster.
- *   <li>Each server that is named in the proposal casts the same vote. The others wait for the
- *       cluster to form, and then join it in step 1.
- *   <li>A server starts Raft when all initial voters have cast its vote, or when another server is
- *       already running the cluster that it voted for.
+ *   <li>If no cluster exists, the server waits until it knows {@code bootstrap_expect} servers with
+ *       the same setting. The servers with the lowest Raft IDs become the initial voters, and the
+ *       one with the lowest ID casts the first vote. With {@code bootstrap_expect} 1, the server
+ *       votes for itself once it has stopped looking for an existing cluster.
+ *   <li>The other initial voters cast the same vote. All remaining servers wait for the cluster to
+ *       form, and then join it in step 1.
+ *   <li>A server starts Raft when all initial voters have cast the same vote, or when another
+ *       server is already running the cluster that it voted for.
  *   <li>If an initial voter has cast a different vote or joined another cluster, the vote can never
  *       succeed. The server then joins the existing cluster, if there is exactly one.
  * </ol>
  *
- * <p>A vote must be unanimous and is never changed, so two votes that share a voter cannot both
- * succeed, even if servers have different or outdated views of each other. Conflicting votes,
+ * <p>A vote must be unanimous and is never changed. Two votes that share a voter therefore cannot
+ * both succeed, even if servers have different or outdated views of each other. Conflicting votes,
  * different {@code bootstrap_expect} values and multiple clusters result in {@link Step.Conflict}.
  */
 final class Bootstrap {

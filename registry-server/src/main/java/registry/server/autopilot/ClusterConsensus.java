@@ -65,7 +65,8 @@ public final class ClusterConsensus implements Consensus {
     private static final long DISCOVERY_TIMEOUT_SECONDS = 5;
 
     /**
-     * The metadata key of the feature level that the cluster requires. Absent at the base level.
+     * The metadata key under which a server publishes the feature level that its cluster requires.
+     * The key is omitted while that level is {@code FeatureLevels.BASE}.
      */
     private static final String REQUIRED_LEVEL = "required_feature_level";
 
@@ -286,9 +287,9 @@ public final class ClusterConsensus implements Consensus {
                             .noneMatch(server ->
                                     server.hasLeader()
                                             && server.clusterId().equals(join.clusterId())) ->
-                    // Join only a cluster that has a leader. A cluster without one may be about to
-                    // disappear, because its servers are being replaced by servers with empty data
-                    // directories.
+                    // Wait until the cluster has a leader before joining it. A leaderless cluster
+                    // may be about to disappear, for example while an operator restarts all of its
+                    // servers with empty data directories.
                     logBootstrapStatus(
                             "waiting for a leader of cluster %s to respond on the RPC port"
                                     .formatted(join.clusterId()),
@@ -307,9 +308,10 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns the ID of the cluster that the live members at the join addresses advertise. The
-     * caller uses it to ignore other clusters in gossip. Returns empty if those members do not
-     * advertise exactly one cluster, or if this server has cast a bootstrap vote.
+     * Returns the ID of the cluster that this server was told to join, so that the caller can
+     * ignore other clusters in gossip. This is the cluster ID that the live members at the join
+     * addresses advertise. Returns empty if those members advertise no ID or several IDs, or if
+     * this server has already cast a bootstrap vote.
      */
     private Optional<String> clusterAtJoinAddresses() {
         Set<String> joinTargets = members.joinTargets();
@@ -327,9 +329,10 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns whether this server should stop looking for a cluster and bootstrap alone. If several
-     * servers with {@code bootstrap_expect} 1 are looking, only the one with the lowest Raft ID
-     * bootstraps.
+     * Returns whether this server should stop looking for an existing cluster and bootstrap a
+     * single-server cluster. The discovery timeout must have elapsed. In addition, this server must
+     * have the lowest Raft ID of all servers with {@code bootstrap_expect} 1, so that only one of
+     * them bootstraps.
      */
     private boolean isDiscoveryOver(List<ServerMetadata> others) {
         boolean isFirst =
@@ -388,10 +391,10 @@ public final class ClusterConsensus implements Consensus {
             voters.resetLeaderState();
             return false;
         }
-        // Do not change the membership while a recovered cluster claims to replace this one and
-        // the claim is undecided (see Succession). A claim counts as disproved if the recovered
-        // server is not a Raft peer of this cluster. Removing that server now would therefore
-        // disprove a valid claim.
+        // Do not change the membership while another cluster's claim to replace this one is
+        // undecided (see Succession). Autopilot could otherwise remove the recovered server from
+        // this cluster's Raft peers. Its absence would then count as evidence against the claim,
+        // even if the claim is valid.
         return !node.isReadyLeader() || !succession.hasPendingClaim() && voters.reconcile(node);
     }
 

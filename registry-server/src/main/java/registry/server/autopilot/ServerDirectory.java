@@ -40,14 +40,14 @@ final class ServerDirectory {
     private final Map<String, ServerIdentity> verified = new ConcurrentHashMap<>();
 
     /**
-     * The gossip member for each Raft ID. An entry is kept after the member disappears from gossip
-     * if the server is verified or has a stored address.
+     * The gossip members, keyed by Raft ID. When a member disappears from gossip, its entry is
+     * removed only if the server is unverified and has no address stored on disk.
      */
     private final Map<String, MembershipView.Peer> gossipMembers = new ConcurrentHashMap<>();
 
     private volatile boolean changed = true;
 
-    /** The addresses of the other servers that are stored on disk. */
+    /** The RPC addresses of the other Raft peers as stored on disk, keyed by Raft ID. */
     private volatile SortedMap<String, InetSocketAddress> storedAddresses;
 
     /** The thread that performs the latest write of {@link #storedAddresses}. */
@@ -125,8 +125,8 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the metadata of the given servers by node ID, omitting servers that have not
-     * responded since this process started.
+     * Returns the metadata that each of the given servers last reported on the RPC port, keyed by
+     * node ID. Servers that have not responded since this process started are omitted.
      */
     Map<String, Map<String, String>> reportedFacts(List<Peer> peers) {
         Map<String, Map<String, String>> facts = new HashMap<>();
@@ -140,9 +140,11 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the servers in gossip that have a Raft ID. A member is omitted if its Raft ID belongs
-     * to a different, verified server. For a verified server, the metadata reported on the RPC port
-     * is used instead of the gossip metadata.
+     * Returns the servers in gossip that advertise a Raft ID.
+     *
+     * <p>If a server has reported that Raft ID on the RPC port, the report takes precedence over
+     * gossip. The reported metadata replaces the member's gossip metadata, and a member whose node
+     * ID or name differs from the report is omitted.
      */
     List<VoterChangePlanner.Candidate> candidates() {
         changed = false;
@@ -208,7 +210,10 @@ final class ServerDirectory {
         return gossipMembers.get(raftId);
     }
 
-    /** Returns a server's verified or stored address, or null if it has neither. */
+    /**
+     * Returns the address that a server last reported on the RPC port. Falls back to the address
+     * stored on disk, and returns null if there is none.
+     */
     @Nullable InetSocketAddress socketAddress(String raftId) {
         ServerIdentity server = verified.get(raftId);
         return server == null

@@ -53,8 +53,8 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
     }
 
     /**
-     * Returns metadata that contains only the cluster ID of an unverified server, or empty if the
-     * server advertises no cluster.
+     * Returns the metadata to use for a server that has not responded on the RPC port. Only the
+     * cluster ID is taken from gossip. Returns empty if the server advertises no cluster ID.
      */
     static Optional<ServerMetadata> unverified(MembershipView.Peer member) {
         return Optional.of(new ServerMetadata("", member.clusterId(), 0, BootstrapVote.NONE))

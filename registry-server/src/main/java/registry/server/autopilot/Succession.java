@@ -40,7 +40,10 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
  * <p>This class is not thread-safe.
  */
 final class Succession {
-    /** The time to wait for a claim to be disproved before it is accepted. */
+    /**
+     * How long this cluster has to disprove another cluster's claim to replace it. After this time,
+     * the claim is accepted.
+     */
     static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(15);
 
     /** The file that prevents a replaced server from starting, relative to the data directory. */
@@ -49,24 +52,24 @@ final class Succession {
     private final Set<String> copies;
 
     /**
-     * The {@link System#nanoTime} at which each claim was first seen, by the ID of the cluster that
-     * makes it.
+     * The {@link System#nanoTime} at which each claim was first seen, keyed by the ID of the
+     * claiming cluster.
      */
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     /**
      * Creates an instance with no pending claims.
      *
-     * @param copies the IDs of the clusters that are already known to be related to this one
-     *     through a copied disk; see {@link #copies}
+     * @param copies the cluster IDs that {@link #copies} returned before this server restarted
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);
     }
 
     /**
-     * Returns the IDs of the clusters that are related to this one through a copied disk. Either
-     * cluster may be the copy.
+     * Returns the IDs of the other clusters that keep running alongside this one because a recovery
+     * ran on a copy of a server's disk. Either the other cluster was recovered from a copy of one
+     * of this cluster's disks, or the reverse.
      */
     Set<String> copies() {
         return Set.copyOf(copies);
@@ -78,7 +81,8 @@ final class Succession {
     }
 
     /**
-     * Returns the given predecessors without those for which this cluster has withdrawn its claim.
+     * Returns the predecessors that this cluster still claims to replace. A predecessor is omitted
+     * if the recovery turned out to have run on a copy of one of its disks.
      */
     List<Predecessor> claims(List<Predecessor> predecessors) {
         return predecessors.stream()
@@ -87,7 +91,8 @@ final class Succession {
     }
 
     /**
-     * Returns a server of the cluster that replaces this one, or empty if there is no such cluster.
+     * Evaluates the claims in the responses. If a claim to replace this cluster is accepted,
+     * returns the server that made the claim. Otherwise returns empty.
      *
      * @param knownAddress returns the RPC address of a member of this cluster by its Raft ID
      */
@@ -119,8 +124,9 @@ final class Succession {
     }
 
     /**
-     * Withdraws this cluster's claim if the other server has the same Raft ID as the recovered
-     * server. The other server is then the original, and the recovery ran on a copy of its disk.
+     * Withdraws this cluster's claim to replace the cluster of {@code other} if the recovery ran on
+     * a copy of that server's disk. This is the case if {@code other} is still running with the
+     * Raft ID that the recovered server had before the recovery.
      */
     private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
         if (self.claimOn(other.clusterId())

@@ -61,8 +61,8 @@ record VoterChangePlanner(
         AutopilotConfig autopilot,
         Duration deadServerDelay) {
     /**
-     * The minimum time without contact before a voter counts as dead. It is longer than an agent
-     * restart.
+     * The minimum time without contact before a voter counts as dead. It is long enough for an
+     * agent to restart without being removed.
      */
     private static final Duration MIN_DEAD_VOTER_TIMEOUT = Duration.ofSeconds(10);
 
@@ -143,10 +143,10 @@ record VoterChangePlanner(
                             ? List.of(remove)
                             : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
-                // Do not promote the replacement until its previous Raft ID can be removed. That
-                // may not be possible yet, because a new leader initially considers all voters
-                // alive. Promoting now would leave the previous ID as a dead voter that counts
-                // toward every quorum.
+                // This server has a wiped disk, and its previous Raft ID cannot be removed yet.
+                // One possible reason is that a new leader initially considers all voters alive.
+                // Delay the promotion, because the previous ID would otherwise remain as a dead
+                // voter and increase the quorum size.
                 continue;
             }
             if (!isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter()) {
@@ -179,7 +179,8 @@ record VoterChangePlanner(
     /**
      * Returns whether a voter is unresponsive, but not yet for long enough to count as dead.
      * Promotions wait in that case. Adding a voter without removing the failed one would enlarge
-     * the quorum, and the next failure could cause an outage.
+     * the quorum, and the next failure could cause an outage. Always returns false if {@code
+     * cleanup_dead_servers} is disabled.
      */
     private boolean hasRecentlyUnresponsiveVoter() {
         return autopilot.cleanupDeadServers()
@@ -213,8 +214,8 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns the Raft ID that the candidate's node had before its disk was wiped, if that ID is
-     * still a voter.
+     * Returns the candidate's previous Raft ID if that ID is still a voter, and otherwise empty. A
+     * server gets a new Raft ID when its disk is wiped.
      */
     private Optional<String> findPreviousRaftId(
             Candidate candidate, Set<String> alive, BiPredicate<String, String> belongsToNode) {

@@ -38,7 +38,8 @@ final class VoterManager {
     private static final long WAIT_TIMEOUT_SECONDS = 5;
 
     /**
-     * The metadata key that lists the Raft IDs of the voters to which a server has no connection.
+     * The metadata key that lists the Raft IDs of the voters to which a server has no outgoing
+     * connection.
      */
     static final String UNREACHABLE_VOTERS_KEY = "unreached";
 
@@ -82,7 +83,11 @@ final class VoterManager {
      */
     private long earliestTransferNanos = System.nanoTime();
 
-    /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
+    /**
+     * The index of the last Raft log entry, as recorded by the previous call of {@link
+     * #transferIfDiskStalled}. A follower's disk counts as working only if the follower has
+     * acknowledged this entry.
+     */
     private long previousLastIndex = Long.MAX_VALUE;
 
     VoterManager(
@@ -177,7 +182,11 @@ final class VoterManager {
         return member != null && member.facts().containsKey(MembershipView.DISK_STALLED);
     }
 
-    /** Makes the next membership changes. Returns true if there were any, as more may follow. */
+    /**
+     * Applies the next changes to the Raft configuration, and transfers leadership if this server's
+     * disk is stalled or its RPC port is unreachable. Returns true if the configuration has
+     * changed, in which case the caller should call again soon.
+     */
     boolean reconcile(JraftNode node) {
         if (transferIfDiskStalled(node)) {
             return false;
@@ -246,7 +255,8 @@ final class VoterManager {
                         return true;
                     }
                     OptionalInt level = node.members().featureLevel(raftId);
-                    // Keep a learner whose level is unknown because it is reconnecting.
+                    // A learner's feature level is unknown while it is reconnecting. Assume that
+                    // the level is sufficient, so that the learner is not removed.
                     return planner.learners().contains(raftId)
                             ? level.orElse(required) >= required
                             : directory.isVerified(raftId)

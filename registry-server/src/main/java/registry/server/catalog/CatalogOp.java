@@ -11,16 +11,19 @@ public sealed interface CatalogOp extends Op<Boolean> {
     /**
      * A command that registers a node, and optionally a service and checks.
      *
-     * @param byAgent whether the node's own agent sent the registration. A node that an agent
-     *     creates gets a serfHealth check, so that the leader monitors it even if it is not a
-     *     gossip member.
+     * @param byAgent whether the node's own agent sent the registration. If such a registration
+     *     creates the node, a serfHealth check is added. That check makes the leader monitor the
+     *     node even if the node is not a gossip member.
      */
     record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
         public Register(CatalogRegistration registration) {
             this(registration, false);
         }
 
-        /** Returns whether this command would create the node of an agent in {@code state}. */
+        /**
+         * Returns whether this command is an agent's own registration and would add the agent's
+         * node to the catalog.
+         */
         public boolean createsAgentNode(StateView state) {
             return byAgent
                     && !registration.id().isEmpty()

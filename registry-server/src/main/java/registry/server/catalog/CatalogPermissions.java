@@ -31,7 +31,8 @@ public final class CatalogPermissions {
      */
     static void register(State state, Authorizer caller, CatalogRegistration registration) {
         Node node = CatalogTable.node(state, registration.node());
-        // Without this case, re-registering an unchanged node would need no permission at all.
+        // A registration with no service and no checks always requires node:write. Otherwise, any
+        // caller could re-register an unchanged node without any permission.
         boolean onlyNode = registration.service() == null && registration.checks().isEmpty();
         if (node == null
                 || onlyNode
@@ -92,10 +93,11 @@ public final class CatalogPermissions {
     }
 
     /**
-     * Authorizes writing a check, and replacing any existing check with the same ID.
+     * Authorizes writing a check. If the check replaces one with the same ID, the caller must also
+     * be allowed to write the existing check.
      *
-     * @param newServiceName the name of the check's service, or null if the same request does not
-     *     also register that service
+     * @param newServiceName the name of the check's service if the same request also registers that
+     *     service, and otherwise null
      */
     public static void putCheck(
             State state,
@@ -116,8 +118,8 @@ public final class CatalogPermissions {
     }
 
     /**
-     * Requires write permission on the instance, or on the node if the service ID is empty or
-     * unknown.
+     * Requires write permission on the owner of a check. The owner is the service instance with the
+     * given ID. If the ID is empty or no such instance exists, the owner is the node.
      */
     private static void requireOwnerWrite(
             State state, Authorizer caller, String node, String serviceId) {

@@ -81,7 +81,10 @@ public final class CatalogTable {
         return known == null ? node : known.node();
     }
 
-    /** Returns the node of an instance, which always exists. */
+    /**
+     * Returns the node on which an instance is registered. The node always exists, because deleting
+     * a node also deletes its instances.
+     */
     public static Node nodeOf(StateView state, Instance instance) {
         return Objects.requireNonNull(state.get(NODES, instance.node()), instance.node());
     }
@@ -153,8 +156,8 @@ public final class CatalogTable {
     }
 
     /**
-     * Returns the index at which the entry last became healthy, meaning that all of its checks were
-     * passing. The result is meaningful only if the entry is currently healthy.
+     * Returns the Raft index since which all of the entry's checks have been passing. Call this
+     * only for an entry whose checks are all passing now.
      */
     public static long passingIndex(StateView state, ServiceEntry entry) {
         String node = entry.node().node();

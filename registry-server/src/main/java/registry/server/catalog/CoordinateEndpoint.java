@@ -17,7 +17,10 @@ import registry.server.state.State;
  * monitoring tools such as Netdata and Datadog discard all their other data if these requests fail.
  */
 public record CoordinateEndpoint() {
-    /** An index key that no command changes, so blocking queries wait until their timeout. */
+    /**
+     * The key of the index that blocking queries wait on. No command advances this index, so a
+     * blocking query always waits until it times out.
+     */
     private static final String INDEX_KEY = "coordinates";
 
     public static final List<ServerRoute<CoordinateEndpoint>> ROUTES =

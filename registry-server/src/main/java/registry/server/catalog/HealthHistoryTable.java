@@ -25,9 +25,9 @@ public final class HealthHistoryTable {
     static final int MAX_CHANGES = 20_000;
 
     /**
-     * The maximum total length of the names and IDs in one change. Longer changes are not recorded.
-     * This bounds the table's size in bytes, which matters because changes outlive their checks and
-     * cannot be deleted through the API.
+     * The maximum combined length of the names and IDs in one history entry. An entry that exceeds
+     * this limit is not recorded. The limit bounds the table's memory use, because entries remain
+     * after their check is removed and cannot be deleted through the API.
      */
     private static final int MAX_NAMES_LENGTH = 1024;
 
@@ -69,8 +69,8 @@ public final class HealthHistoryTable {
     }
 
     /**
-     * Records the removal of a check. When a whole service or node is removed, this method is
-     * called only for the node's serfHealth check.
+     * Records the removal of a check. This method is not called for checks that are removed
+     * together with their service or node, except for the node's serfHealth check.
      */
     static void recordCheckRemoval(Tx tx, HealthCheck check) {
         add(tx, tx.wallClock(), check, check.status(), "", "");
@@ -84,7 +84,10 @@ public final class HealthHistoryTable {
         add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", "");
     }
 
-    /** Represents an instance as a check without a check ID. */
+    /**
+     * Returns a placeholder check with an empty check ID. It is used to record that a service
+     * instance was added or removed.
+     */
     private static HealthCheck instance(String node, NodeService service) {
         return HealthCheck.of(check -> {
             check.node = node;

@@ -24,19 +24,19 @@ public final class IndexKeys {
     private IndexKeys() {}
 
     /**
-     * Returns the key that marks an imported node as waiting for its agent to register. Only nodes
-     * with a serfHealth check are marked. The leader keeps a marked node until a timeout expires,
-     * even if the node is unknown to gossip.
+     * Returns the key that marks a node as imported from Consul and still waiting for its agent to
+     * register. The import marks only the nodes that have a serfHealth check. The leader does not
+     * deregister a marked node for being absent from gossip until a timeout has expired.
      */
     public static String awaited(String node) {
         return "awaited/" + Keys.fold(node) + Keys.END;
     }
 
     /**
-     * Returns the key that stores the most recent index at which one of an instance's checks
-     * stopped failing. A check stops failing when it passes or is removed.
+     * Returns the key under which the index of an instance's latest recovery is stored. A recovery
+     * is recorded when a check that was not passing starts to pass or is removed.
      *
-     * @param serviceId the instance's ID, or empty for the checks of the node itself
+     * @param serviceId the instance's ID, or an empty string for the checks of the node itself
      */
     static String recovered(String node, String serviceId) {
         return "recovered/" + Keys.join(Keys.fold(node), Keys.fold(serviceId)) + Keys.END;

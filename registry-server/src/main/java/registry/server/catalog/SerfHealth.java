@@ -3,7 +3,10 @@ package registry.server.catalog;
 import registry.api.HealthCheck;
 import registry.server.state.Deterministic;
 
-/** The node check that reports whether an agent is alive, with Consul's name and outputs. */
+/**
+ * A factory for serfHealth, the node check that reports whether an agent is alive. The check has
+ * the same name and output texts as in Consul.
+ */
 @Deterministic
 public final class SerfHealth {
     private SerfHealth() {}

@@ -47,7 +47,7 @@ public record ServerConfig(
                 builder.typeOf);
     }
 
-    /** The components of a {@link ServerConfig}, with their defaults. */
+    /** A builder for {@link ServerConfig}. Each field starts with its default value. */
     public static final class Builder {
         public String datacenter = "dc1";
         public String nodeName = "";
@@ -67,13 +67,14 @@ public record ServerConfig(
      * The settings that only a server uses.
      *
      * @param bootstrapExpect the number of servers to wait for before the first election
-     * @param raftMultiplier scales the election and heartbeat timeouts
-     * @param raftSnapshotBytes the log size that triggers a snapshot. If the last snapshot was
-     *     larger, its size is used instead.
+     * @param raftMultiplier the factor by which the election and heartbeat timeouts are scaled
+     * @param raftSnapshotBytes the log size that triggers a snapshot. If the previous snapshot was
+     *     larger than this value, the size of that snapshot is the threshold instead.
      * @param sessionTtlMin the shortest TTL that a session may have
-     * @param autopilot the Autopilot configuration until an operator writes one
-     * @param deadServerDelay how long a voter must be dead before Autopilot removes it without a
-     *     replacement. The delay does not apply while the number of voters is even.
+     * @param autopilot the Autopilot configuration that applies until an operator sets one
+     * @param deadServerDelay how long a voter must be dead before Autopilot removes it even though
+     *     no other server has replaced it. The delay does not apply while the number of voters is
+     *     even.
      */
     public record Options(
             int bootstrapExpect,
@@ -95,7 +96,10 @@ public record ServerConfig(
                     builder.deadServerDelay);
         }
 
-        /** The components of {@link Options}, with the agent's defaults for a single server. */
+        /**
+         * A builder for {@link Options}. Each field starts with the agent's default for a
+         * single-server cluster.
+         */
         public static final class Builder {
             public int bootstrapExpect = 1;
             public int raftMultiplier = 5;

@@ -7,10 +7,12 @@ import registry.server.state.ResultType;
 import registry.server.state.Tx;
 
 /**
- * A wrapper that applies a command at most once, even if the write is retried. The result is either
- * the command's result or the {@link registry.api.ApiException} that rejected the command. The
- * first attempt returns a rejection instead of throwing it, because throwing would roll back the
- * stored outcome. A later attempt throws the stored rejection.
+ * A wrapper that applies a command at most once, even if the write is retried.
+ *
+ * <p>Applying the wrapper returns the command's result. If the command is rejected on the first
+ * attempt, the wrapper returns the {@link registry.api.ApiException} instead of throwing it.
+ * Throwing would roll back the transaction, including the stored record of the rejection. Later
+ * attempts throw the stored exception.
  *
  * @param part the position of this command within its write, which may consist of several commands
  */

@@ -65,8 +65,8 @@ public final class DedupTable {
     static final int MAX_LARGE_CLIENTS_BYTES = 8 << 20;
 
     /**
-     * How long an inactive client is kept. This is far longer than a write can stay in flight, even
-     * if its process is frozen for a while.
+     * How long the results of an inactive client are kept. This is far longer than a write can stay
+     * in flight, even if the sending process is temporarily paused.
      */
     private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
 
@@ -82,8 +82,9 @@ public final class DedupTable {
     private DedupTable() {}
 
     /**
-     * Applies a command, or replays its stored result. A new rejection is returned instead of
-     * thrown, because throwing would roll back its stored outcome.
+     * Applies a command, or replays the stored result if the command is a retry. If the command is
+     * rejected on its first attempt, this method returns the exception instead of throwing it.
+     * Throwing would roll back the transaction, including the stored record of the rejection.
      */
     static <R> Object apply(Tx tx, DedupOp<R> command) {
         RequestId id = command.id();
@@ -124,7 +125,8 @@ public final class DedupTable {
         }
         CachedResults updated = withResult(client, command, stored, tx.time());
         if (updated.bytes() > SMALL_CLIENT_BYTES && !makeRoomForBytes(tx, updated)) {
-            // The exception undoes the command, so no outcome has to be stored.
+            // Throwing rolls back the command. A retry can safely apply it again, so no outcome
+            // has to be stored.
             throw new ApiException(
                     ApiException.Kind.OVERLOADED,
                     "too many write results have not been acknowledged by their clients, "
@@ -177,10 +179,10 @@ public final class DedupTable {
     }
 
     /**
-     * Frees space for the results of {@code updated}. Visits the other clients that exceed {@link
-     * #SMALL_CLIENT_BYTES}, starting with the least recently active one. An idle client is removed.
-     * An active client may still retry a write, so only its result values are dropped and its
-     * outcomes are kept.
+     * Frees space for the results of {@code updated} by shrinking the results of other clients.
+     * Only clients above {@link #SMALL_CLIENT_BYTES} are considered, starting with the least
+     * recently active one. An idle client is removed entirely. An active client may still retry a
+     * write, so it keeps the outcome of each write and loses only the result values.
      *
      * @return whether the results of {@code updated} now fit
      */

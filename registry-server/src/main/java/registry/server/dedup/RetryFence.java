@@ -9,16 +9,17 @@ import registry.server.state.Op;
 import registry.server.state.State;
 
 /**
- * A fence that makes the rejection of a retried write final.
+ * A guard that ensures that a retried write is reported as rejected only if none of its attempts
+ * can succeed.
  *
- * <p>An endpoint can reject a write without using the log, for example because of a missing
- * permission. If that write is a retry, an earlier attempt may still succeed or may have succeeded
- * already. If the earlier attempt has been applied, the fence reports its outcome. Otherwise, the
- * fence records the rejection in the log, so that the earlier attempt is rejected too if it arrives
- * later.
+ * <p>An endpoint can reject a write without appending to the Raft log, for example because the
+ * caller lacks a permission. If that write is a retry, an earlier attempt may have succeeded
+ * already, or may still be in flight. If the earlier attempt has been applied, the fence reports
+ * the outcome of that attempt. Otherwise, the fence records the rejection in the log, so that the
+ * earlier attempt is also rejected if it arrives later.
  *
  * @param state supplies the current state
- * @param log proposes a command as part of the current write; throws if it is rejected
+ * @param log proposes a command as part of the current write, and throws if the command is rejected
  */
 public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
     /**
@@ -40,8 +41,9 @@ public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
         if (outcome == null && mayUseLog) {
             try {
                 log.accept(reject);
-                // A RejectOp always throws when it is applied. If the proposal did not throw, an
-                // earlier attempt reached the log first, so look up the outcome of that attempt.
+                // Applying a RejectOp always throws. This proposal returned normally, so an
+                // earlier attempt must have reached the log first. Look up the outcome of that
+                // attempt.
                 outcome = DedupTable.outcome(state.get(), id).orElse(null);
             } catch (ApiException logged) {
                 outcome = logged;

@@ -20,7 +20,7 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
      */
     static final int MAX_VALUE_CHARS = 32 << 10;
 
-    /** The approximate memory of an entry without its value. */
+    /** The approximate heap size of a stored result, excluding its value. */
     static final int OVERHEAD_BYTES = 64;
 
     private static final StoredResult TRUE = new StoredResult(Outcome.APPLIED, "Boolean", "true");
@@ -52,7 +52,10 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
         return new StoredResult(outcome, type, fits ? value : null);
     }
 
-    /** Returns this result without its value. A Boolean keeps its value, which is the outcome. */
+    /**
+     * Returns a copy of this result without its value. A Boolean result is returned unchanged,
+     * because its value says whether the write succeeded.
+     */
     StoredResult outcomeOnly() {
         return type.equals("Boolean") ? this : new StoredResult(outcome, type, null);
     }

@@ -8,8 +8,8 @@ import registry.server.state.FeatureLevels;
  * filtering, memory admission control, the route tables and the leader loop are all built from
  * these declarations. See {@code docs/internals/adding-a-feature.md}.
  *
- * <p>An implementation has no state and is listed in {@code Features}. Client agents call only
- * {@link #endpoints}.
+ * <p>An implementation has no state and is listed in {@code Features}. Client agents also load the
+ * features, because they need the routes that {@link #endpoints} declares.
  */
 public interface Feature {
     /**

@@ -26,8 +26,9 @@ public record MemoryAccounting<R>(
     }
 
     /**
-     * Returns the policy for a table that may grow until the heap is three quarters full. After
-     * that, new rows are rejected and existing rows may grow only within a small allowance.
+     * Returns the policy for a table that may grow until the heap is three quarters full. Above
+     * that threshold, new rows are rejected, and updates may enlarge the existing rows by only a
+     * limited total amount.
      */
     public static <R> MemoryAccounting<R> untilFull() {
         return new MemoryAccounting<>(true, null);
@@ -42,8 +43,9 @@ public record MemoryAccounting<R>(
     }
 
     /**
-     * Returns a copy that still admits new rows, within a small allowance, when the heap is three
-     * quarters full.
+     * Returns a copy of this policy that does not reject new rows when the heap is three quarters
+     * full. If the table holds application data, the limit on the growth of application data still
+     * applies.
      */
     public MemoryAccounting<R> admittingRowsWhenFull() {
         return new MemoryAccounting<>(false, rowBytes);

@@ -38,13 +38,17 @@ public record ServerContext(
         LongSupplier nanoTime,
         List<TableDef<?>> tables,
         Components components) {
-    /** The shared objects of one server, one of each class. Thread-safe. */
+    /**
+     * A registry of the objects that the endpoints and tasks of one server share. It holds at most
+     * one instance of each class. This class is thread-safe.
+     */
     public static final class Components {
         private final Map<Class<?>, Object> instances = new HashMap<>();
 
         /** Returns the instance of a class, and creates it on the first call. */
         public synchronized <T> T get(Class<T> type, Supplier<T> factory) {
-            // computeIfAbsent would fail if the factory requested another component.
+            // Do not use computeIfAbsent here. The factory may call this method for another
+            // component, and HashMap does not allow such a nested update.
             T instance = type.cast(instances.get(type));
             if (instance == null) {
                 instance = factory.get();

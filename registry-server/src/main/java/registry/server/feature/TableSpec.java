@@ -22,7 +22,7 @@ public record TableSpec<R>(
     @FunctionalInterface
     public interface RowFilter<R> {
         /**
-         * Returns the test for the rows that the caller may see.
+         * Returns a predicate that accepts the rows that the caller may see.
          *
          * @param state the unfiltered state
          */

@@ -54,7 +54,7 @@ final class CommandCodec {
      */
     @SuppressWarnings(
             "unchecked") // The cast is safe because CommandType pairs an op class with its result
-                         // type.
+    // type.
     static <R> CommandType<R> typeOf(Op<R> op) {
         CommandType<?> type = BY_CLASS.get(op.getClass());
         if (type == null) {
@@ -85,7 +85,10 @@ final class CommandCodec {
         return (byte) typeOf(op).code();
     }
 
-    /** Returns why this build cannot read a command's header, or an empty string if it can. */
+    /**
+     * Checks whether this build can read the header of a command. Returns an empty string if it
+     * can, and otherwise a description of the problem.
+     */
     static String unreadable(byte[] command) {
         if (command.length < HEADER_BYTES) {
             return "truncated after " + command.length + " bytes";
@@ -115,7 +118,7 @@ final class CommandCodec {
     }
 
     /**
-     * Decodes a command whose header is {@linkplain #unreadable readable}.
+     * Decodes a command. The caller must first validate the header with {@link #unreadable}.
      *
      * @throws UnknownFieldException if the JSON has a field or an enum constant that this build
      *     does not know

@@ -25,7 +25,10 @@ import registry.server.snapshot.SnapshotFeature;
 import registry.server.txn.TxnFeature;
 import registry.server.upgrade.UpgradeFeature;
 
-/** The list of all features, from which every other central list is derived. */
+/**
+ * The registry of all features. The server's tables, commands, endpoints and leader tasks are
+ * collected from these features.
+ */
 public final class Features {
     /** All features. Leader tasks run in this order. */
     public static final List<Feature> ALL =

@@ -32,12 +32,13 @@ import registry.server.state.Tx;
 import registry.server.state.UndeclaredFeatureLevelException;
 
 /**
- * The Raft state machine. It applies commands in log order, without a clock or random numbers, so
- * every server reaches the same state. It stops the server rather than skip a command or a field
- * that it does not understand.
+ * The Raft state machine. It applies commands in log order and uses neither a clock nor random
+ * numbers to do so. Every server therefore reaches the same state. If a command has an unknown type
+ * or field, the state machine stops the server instead of skipping the unknown data.
  *
- * <p>On the leader it also provides the time for new commands: the time of the state at the start
- * of the term, plus the elapsed time of the monotonic clock.
+ * <p>On the leader, this class also provides the timestamp for new commands. The timestamp is the
+ * cluster time at the start of the term, plus the time that has elapsed since then on the monotonic
+ * clock.
  */
 public final class Fsm implements StateMachine {
     private static final Logger log = LoggerFactory.getLogger(Fsm.class);
@@ -62,7 +63,10 @@ public final class Fsm implements StateMachine {
 
     private volatile @Nullable Leadership leadership;
 
-    /** The last applied index and the time at which it became visible; null unless leading. */
+    /**
+     * The last applied index and the cluster time at which it became visible to readers, or null if
+     * this server is not the leader.
+     */
     private volatile @Nullable Applied lastApplied;
 
     /**
@@ -166,8 +170,8 @@ public final class Fsm implements StateMachine {
             tx.undo();
             return rejection;
         } catch (UnknownFieldException | UndeclaredFeatureLevelException e) {
-            // A server of another version may apply this command successfully, so this server must
-            // halt instead of rejecting it.
+            // A server that runs another version may apply this command successfully. Rejecting it
+            // here would make the states diverge, so rethrow the exception to stop this server.
             throw e;
         } catch (RuntimeException e) {
             tx.undo();

@@ -50,9 +50,9 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     private Object submit(Op<?> command) {
-        // Pending lock-delays affect only later commands, so it is enough to start them just
-        // before the next command. If this proposal fails, the delays stay pending and their keys
-        // cannot be acquired.
+        // Start any pending lock-delays first. A lock-delay affects only later commands, so it
+        // does not have to be started earlier. If the proposal that starts the delays fails, they
+        // stay pending, and their keys still cannot be acquired.
         fsm.startLockDelays().ifPresent(this::append);
         return await(append(command));
     }

@@ -258,7 +258,8 @@ public final class HealthEndpoint {
     }
 
     /**
-     * Returns the keys of the nodes that run a service, or that ran it according to the history.
+     * Returns the lowercase names of the nodes that run a service. The result also includes the
+     * nodes that the health history lists for that service.
      */
     private static Set<String> nodesOf(State state, String service) {
         Set<String> nodes = new HashSet<>();

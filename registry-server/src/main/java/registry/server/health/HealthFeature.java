@@ -4,7 +4,7 @@ import java.util.List;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
 
-/** The health queries, and the queries of the web UI. */
+/** The feature that provides the {@code /v1/health} and {@code /v1/internal/ui} endpoints. */
 public final class HealthFeature implements Feature {
 
     @Override

@@ -116,9 +116,9 @@ public final class KvTable {
     }
 
     /**
-     * Returns the index of the last change under the prefix, or the {@link #REAPED} index if that
-     * is higher. Returns the index of the whole store if the prefix is the empty string or matches
-     * no key.
+     * Returns the index that a query for the prefix reports. This is the index of the last write or
+     * deletion under the prefix, but never less than the {@link #REAPED} index. If the prefix is
+     * empty or matches no key, returns the index of the whole store.
      */
     static long treeIndex(StateView state, String prefix) {
         long newest =
@@ -139,8 +139,9 @@ public final class KvTable {
     }
 
     /**
-     * Returns whether, at {@code time}, a tombstone is at least {@code ttlMillis} old or a
-     * lock-delay has reached its end time.
+     * Returns whether any tombstone or lock-delay has expired by {@code time}. A tombstone expires
+     * when it is {@code ttlMillis} old. A lock-delay counts as expired once it has reached its end
+     * time, even if it is still pending.
      */
     public static boolean hasExpired(StateView state, long time, long ttlMillis) {
         return state.table(TOMBSTONES).rows().values().stream()

@@ -24,21 +24,22 @@ import registry.server.state.StateStore;
 import registry.server.state.StateView;
 
 /**
- * A view of the gossip members for reconciling this cluster's catalog. Gossip can contain members
- * of other clusters and forged records, so the view applies these rules:
+ * A filtered view of the gossip members that the leader uses to reconcile the catalog. Gossip can
+ * contain members of other clusters and forged records, so the view applies these rules:
  *
- * <ul>
+ * <ol>
  *   <li>A member of another cluster is reported as having left.
  *   <li>A member without a cluster ID is not registered while servers of another cluster are
  *       visible.
- *   <li>A member that has the name of an external node, which has no agent, cannot fail or remove
- *       that node. With ACLs enabled, it cannot take the node over either.
- *   <li>A member cannot change the address of a node that is bound to an agent's token. It is
- *       reported as failed until the agent has registered its new address with that token.
- * </ul>
+ *   <li>An external node, which is registered without an agent, is not affected when a member with
+ *       the same name fails or leaves. If ACLs are enabled, such a member also cannot take over the
+ *       node.
+ *   <li>A member cannot change the address of a node that is bound to an agent's token. The member
+ *       is reported as failed until the agent has registered the new address with that token.
+ * </ol>
  *
- * <p>The first and the last rule take effect after {@link #CONFIRMATION_DELAY}, which gives the
- * real member time to refute a forged record. Only the leader's thread calls {@link #all}.
+ * <p>Rules 1 and 4 take effect only after {@link #CONFIRMATION_DELAY}. The delay gives the real
+ * member time to refute a forged record. Only the leader's thread calls {@link #all}.
  */
 public final class CatalogMembers implements MembershipView {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -70,8 +71,8 @@ public final class CatalogMembers implements MembershipView {
     }
 
     /**
-     * Returns {@code delay}, capped at one second while any member conflicts with the catalog. The
-     * result is the delay until the next reconciliation.
+     * Returns the delay until the next reconciliation. This is normally {@code delay}, but it is at
+     * most one second while any member conflicts with the catalog.
      */
     public Duration limitDelay(Duration delay) {
         return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0
@@ -118,8 +119,8 @@ public final class CatalogMembers implements MembershipView {
     }
 
     /**
-     * Returns whether a node is external, that is, registered through the API without an agent. A
-     * node with the member's own ID does not count as external.
+     * Returns whether a node was registered through the catalog API and has no agent. Returns false
+     * if the node has the same ID as the member, because the member is then the node's agent.
      */
     private static boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
         return node != null
@@ -141,9 +142,10 @@ public final class CatalogMembers implements MembershipView {
     }
 
     /**
-     * Returns the member with its state set to {@code confirmed} if the conflict has lasted for the
-     * confirmation delay. Until then, the state is {@code STARTING}, for which the reconciler
-     * leaves the node unchanged.
+     * Records that a member conflicts with the catalog, and returns a copy of the member with the
+     * state that the reconciler should see. Until the conflict has lasted for {@code
+     * CONFIRMATION_DELAY}, that state is {@code STARTING}, which the reconciler ignores. After
+     * that, the state is the one given in {@code confirmed}.
      */
     private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = nanoTime.getAsLong();

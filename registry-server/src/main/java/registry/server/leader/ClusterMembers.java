@@ -10,8 +10,9 @@ import registry.server.raft.Consensus;
  */
 public record ClusterMembers(Consensus consensus) {
     /**
-     * Returns whether a member announces another cluster's ID. A client agent of a predecessor
-     * cluster is not foreign, because it is about to switch to this cluster.
+     * Returns whether a member announces the ID of another cluster. One exception applies after a
+     * recovery with {@code peers.json}. A client agent that still announces the ID of the replaced
+     * cluster is not foreign, because it will soon switch to this cluster.
      */
     public boolean isForeign(MembershipView.Peer member) {
         String localId = consensus.clusterId();

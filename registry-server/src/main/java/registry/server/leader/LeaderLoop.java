@@ -61,8 +61,8 @@ public final class LeaderLoop implements AutoCloseable {
             boolean changed = true;
             while (!closed) {
                 long term = leadingTerm.getAsLong();
-                // A follower also reports lost leadership after each signal, because it may have
-                // been the leader too briefly for this loop to notice.
+                // On a follower, report a loss of leadership after every signal. The server may
+                // have gained and lost leadership between two iterations of this loop.
                 if (lastTerm != 0 && term != lastTerm || changed && term == 0) {
                     leadershipLost.run();
                 }

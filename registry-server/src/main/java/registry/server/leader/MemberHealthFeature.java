@@ -8,7 +8,7 @@ import registry.server.feature.Feature;
 import registry.server.feature.LeaderTask;
 import registry.server.feature.ServerContext;
 
-/** The reconciliation of catalog nodes and their serfHealth checks with gossip. */
+/** The feature that keeps the catalog's nodes and their serfHealth checks in sync with gossip. */
 public final class MemberHealthFeature implements Feature {
 
     @Override

@@ -25,19 +25,21 @@ import registry.server.state.Tx;
 
 /**
  * A proposer that rejects commands that would exhaust the heap of a server. It runs on the leader.
- * Each table declares its policy as a {@link MemoryAccounting}. There are two thresholds:
+ * Each table declares its policy as a {@link MemoryAccounting}. There are two thresholds, and each
+ * has an allowance, which is a budget in bytes for further growth:
  *
  * <ol>
- *   <li>When the smallest heap in the cluster is five eighths full, application data (keys,
- *       sessions and prepared queries) may grow only within a small allowance. This reserves the
- *       next eighth of the heap for the catalog.
- *   <li>When any heap is three quarters full, new rows are rejected in every table whose policy
- *       requires it. Existing rows that are not application data may grow only within a second
- *       allowance.
+ *   <li>Once the smallest heap in the cluster is five eighths full, application data (keys,
+ *       sessions and prepared queries) may grow only by the first allowance. This reserves the next
+ *       eighth of the heap for the catalog.
+ *   <li>Once any heap is three quarters full, new rows are rejected in the tables whose policy
+ *       requires it. Updates to rows that are not application data may add only as many bytes as
+ *       the second allowance permits.
  * </ol>
  *
- * <p>Check results, session renewals, deregistrations and deletes therefore keep working. Above the
- * first threshold, the leader measures the growth that each command causes with a dry run.
+ * <p>Check results, session renewals, deregistrations and deletes therefore keep working when the
+ * heap is full. Above the first threshold, the leader does a dry run of each command to measure how
+ * much the command would add.
  */
 public final class MemoryAdmissionControl implements Proposer {
 
@@ -71,13 +73,13 @@ public final class MemoryAdmissionControl implements Proposer {
     @GuardedBy("this")
     private Map<String, Map<String, String>> reportedFacts = new HashMap<>();
 
-    /** The bytes by which application data has grown since the heap became five eighths full. */
+    /** The net growth of application data, in bytes, since the heap became five eighths full. */
     @GuardedBy("this")
     private long applicationGrowthBytes;
 
     /**
-     * The bytes by which existing rows have grown while the heap was three quarters full.
-     * Application data and exempt tables are not counted.
+     * The number of bytes that updates have added to existing rows while the heap was three
+     * quarters full. Application data and exempt tables are not counted.
      */
     @GuardedBy("this")
     private long updatedBytes;
@@ -164,8 +166,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the number of bytes that a command adds to the tables that reject new rows when the
-     * heap is full. Application data is not counted.
+     * Returns the number of bytes that a command adds to tables that do not hold application data.
+     * Only tables that reject new rows on a full heap are counted.
      */
     private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()
@@ -208,14 +210,21 @@ public final class MemoryAdmissionControl implements Proposer {
         return rowBytes == null ? 0 : rowBytes.applyAsLong(change.row());
     }
 
-    @SuppressWarnings("unchecked") // A TableSpec pairs a table with the accounting of its row type.
+    @SuppressWarnings(
+            "unchecked") // The cast is safe because a TableSpec pairs each table with a policy for
+                         // the same row type.
     private <R> MemoryAccounting<R> accountingOf(TableDef<R> table) {
         return (MemoryAccounting<R>) Objects.requireNonNull(accounting.get(table), table.name());
     }
 
-    /** Returns a full heap if any server has one, and otherwise the smallest heap. */
+    /**
+     * Returns the most constrained heap among the servers. This is the smallest of the full heaps,
+     * or the smallest of all heaps if none is full.
+     */
     @GuardedBy("this")
-    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
+    @SuppressWarnings(
+            "GuardedBy") // The suppression is safe because the stream is fully evaluated while the
+                         // lock is held.
     private Heap smallest() {
         return consensus.peers().stream()
                 .map(this::heap)

@@ -15,13 +15,14 @@ import registry.server.state.Keys;
 /**
  * Probes nodes in the background when the leader cannot rely on gossip for their status.
  *
- * <p>The caller polls in rounds: it queries each node of interest and then calls {@link #endRound}.
- * A node is probed about once per second until a round omits it. Not thread-safe.
+ * <p>The caller works in rounds. In each round, it requests the status of every node that it needs
+ * and then calls {@link #endRound}. Each of those nodes is probed about once per second. Probing of
+ * a node stops after a round in which its status was not requested. This class is not thread-safe.
  */
 final class NodeProber {
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
 
-    // These timeouts match those of the gossip failure detector.
+    // These timeouts approximately match those of the gossip failure detector.
     private static final Duration NOT_FOUND_TIMEOUT = Duration.ofSeconds(6);
     private static final Duration AGENT_DOWN_TIMEOUT = Duration.ofSeconds(10);
 
@@ -63,8 +64,9 @@ final class NodeProber {
     }
 
     /**
-     * Returns whether the node's probes have been failing continuously for longer than a restart
-     * takes.
+     * Returns whether all probes of the node have failed for at least the failure timeout. The
+     * timeout is longer if the host is up and only the agent is down, so that the agent has time to
+     * restart.
      */
     boolean hasTimedOut(Node node) {
         Target target = poll(node);

@@ -18,13 +18,13 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * A proposer that limits the size of an instance's repeated tags, defined as the total length of
- * its tags times the number of its checks.
+ * A proposer that limits the total length of an instance's tags multiplied by the number of its
+ * checks.
  *
- * <p>In memory, the checks of an instance share one copy of its tags, so {@link
- * MemoryAdmissionControl} does not detect the cost. Snapshots and responses, however, repeat the
- * tags in every check. An instance that already exceeds the limit can still be updated, as long as
- * the update does not increase this size.
+ * <p>Snapshots and responses repeat the tags of an instance in each of its checks, so they can
+ * become very large. {@link MemoryAdmissionControl} does not detect this, because the checks share
+ * one copy of the tags in memory. An instance that already exceeds the limit can still be updated,
+ * as long as the update does not increase the product.
  */
 public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
     private static final long MAX_LENGTH = 1 << 20;
@@ -49,7 +49,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
             op.apply(trial);
         } catch (ApiException e) {
             return; // Let the command through. The state machine reports the error when it applies
-                    // the command.
+            // the command.
         }
         for (Instance instance : changedInstances(trial)) {
             long length = repeatedLength(trial, instance);

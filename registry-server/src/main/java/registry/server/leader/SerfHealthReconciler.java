@@ -40,13 +40,15 @@ import registry.server.state.StateStore;
  * a critical serfHealth check. A member that has left is deregistered. Every run compares all
  * members and proposes only the differences.
  *
- * <p>In two cases gossip cannot be relied on, and the leader probes the node directly:
+ * <p>In three cases gossip cannot be relied on, and the leader probes the node directly:
  *
  * <ul>
  *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
- *       critical when its probes have failed for as long as gossip would have waited.
+ *       critical when its probes have failed for about as long as gossip would have waited.
  *   <li>Gossip already considered the member failed or left when the term began. This server may
- *       have been partitioned and hold an outdated record, so a probe must confirm it.
+ *       have been partitioned and hold an outdated record, so a probe must confirm the record.
+ *   <li>Gossip has dropped the member or reports it as left, but the node is bound to an agent's
+ *       token. Gossip can be forged, so a probe must fail before the node is deregistered.
  * </ul>
  *
  * <p>A node's tagged addresses and metadata come from its agent's own registration and are
@@ -62,16 +64,16 @@ public final class SerfHealthReconciler {
     private static final Duration PROBING_INTERVAL = Duration.ofMillis(250);
 
     /**
-     * The period after an election during which a failed or left member must be confirmed by a
-     * probe. The new leader's gossip records may be outdated if it was partitioned before the
-     * election.
+     * The period at the start of a term in which the leader does not trust gossip about members
+     * that have failed or left. A probe must confirm that such a member is gone. The leader's
+     * gossip records may be outdated if it was partitioned before the election.
      */
     private static final Duration TERM_START_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * The delay before the leader probes a new node that has a serfHealth check but no node ID.
-     * Such a node was registered by a user and has no agent. Consul removes such nodes within this
-     * time.
+     * How long the leader waits before it probes a new node that has a serfHealth check but no node
+     * ID. Such a node was registered through the catalog API and has no agent. The value is the
+     * longest time that Consul keeps such a node before removing it.
      */
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
@@ -186,8 +188,9 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Runs the work for one member and logs a rejection, such as a name conflict, so that it does
-     * not block the other members.
+     * Runs the reconciliation work for one member. If the work is rejected, for example because of
+     * a name conflict, logs the error and returns normally, so that the other members are still
+     * reconciled.
      */
     private static void runLoggingRejection(String name, Runnable work) {
         try {
@@ -237,9 +240,9 @@ public final class SerfHealthReconciler {
 
     /**
      * Returns whether a node may be deregistered after gossip has dropped its member or reported it
-     * as left. If the node is bound to an agent's token, a probe of its address must have failed
-     * first. Otherwise, forged gossip could remove the node and free its name for another agent's
-     * token.
+     * as left. A node that is bound to an agent's token may be deregistered only if the last probe
+     * of its address failed. Without this rule, an attacker could forge gossip to remove the node
+     * and then claim its name with another token.
      */
     private boolean mayDeregister(Node node) {
         return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
@@ -318,8 +321,9 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Rejects a member that uses the ID of a differently named node, if that node is bound to
-     * another agent's token. Registering the member would replace that node.
+     * Rejects a member that would take over the node of another agent. This is the case if the
+     * member's ID belongs to a node with a different name, and that node is bound to a token other
+     * than the member's.
      */
     private static void rejectForeignId(State state, MembershipView.Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());
@@ -385,9 +389,11 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Probes a node that is unknown to gossip, and marks it critical when the probes time out.
+     * Probes a node that is unknown to gossip, and marks it critical once the probes have failed
+     * for long enough.
      *
-     * @param isNew whether the node was registered recently and during this term
+     * @param isNew whether the node first became unknown during this term and less than {@code
+     *     AGENTLESS_GRACE_PERIOD} ago. A new node without an ID is not probed yet.
      */
     private void probeUnknown(String name, boolean isNew) {
         Node node = nodeUnlessCritical(name);

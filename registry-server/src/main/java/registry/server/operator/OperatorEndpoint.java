@@ -35,7 +35,8 @@ import registry.server.state.State;
 
 /**
  * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The endpoints that exist
- * in Consul 1.9.8 follow its behavior.
+ * in Consul 1.9.8 are modeled on that version. Unlike Consul, this class rejects a request to
+ * remove a live server.
  */
 public record OperatorEndpoint(
         Proposer proposer,

@@ -131,15 +131,14 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Requires permission to create, change or delete a query.
+     * Checks that the caller may create, change or delete a query.
      *
-     * <p>A query without a name is private to its session, and Consul requires no permission for
-     * it. This implementation requires either {@code session:write} for that session or {@code
-     * query:write}. The application that owns the session therefore needs no additional permission,
-     * but an anonymous client cannot fill the store.
+     * <p>A query without a name belongs to a session, and Consul requires no permission for such a
+     * query. This implementation requires either {@code session:write} on the session's node or
+     * {@code query:write}, so that an anonymous client cannot fill the store with queries. The
+     * application that owns the session already has {@code session:write}.
      *
-     * @param requestedName the name or ID by which the request refers to the query, for the error
-     *     message
+     * @param requestedName the query name or ID from the request, for use in the error message
      */
     private static void requireWrite(
             State state, Authorizer caller, PreparedQuery query, String requestedName) {
@@ -236,11 +235,11 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Checks that the caller may read the query, and returns it. The query's token is redacted
+     * Checks that the caller may read the query, and returns the query. Its token is redacted
      * unless the caller has {@code acl:write}.
      *
-     * @param requestedName the name or ID in the request. A permission error reveals no other
-     *     identifier.
+     * @param requestedName the query name or ID from the request. A permission error contains only
+     *     this identifier, so it does not reveal a name that the caller does not already know.
      */
     private static PreparedQuery redacted(
             Authorizer caller, PreparedQuery query, String requestedName) {
@@ -251,7 +250,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
     }
 
-    /** Serves {@code /v1/query/ID}: a list that contains the query. */
+    /** Serves {@code /v1/query/ID}. The response is a list with the query as its only element. */
     public ReadPlan get(ServerRequest request) {
         String id = Keys.fold(request.name());
         Keys.requireUuid(id, "failed prepared query lookup");
@@ -262,8 +261,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Serves {@code /v1/query/ID-OR-NAME/execute}: the instances, shuffled for each request. This
-     * is never a blocking query.
+     * Serves {@code /v1/query/ID-OR-NAME/execute}. The response lists the matching instances, which
+     * are shuffled for each request. This endpoint does not support blocking queries.
      */
     public ReadPlan execute(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
@@ -331,7 +330,10 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         }
     }
 
-    /** Serves {@code /v1/query/ID-OR-NAME/explain}: the query that would be executed. */
+    /**
+     * Serves {@code /v1/query/ID-OR-NAME/explain}. The response contains the definition of the
+     * query that the ID or name resolves to, with any template variables filled in.
+     */
     public ReadPlan explain(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
         return nonBlocking((state, caller) -> {

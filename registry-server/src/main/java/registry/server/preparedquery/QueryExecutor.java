@@ -25,7 +25,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The selection and ordering of the instances that a prepared query returns. Source: Consul 1.9.8
+ * An executor that selects and orders the instances that a prepared query returns. Source: Consul
+ * 1.9.8
  */
 final class QueryExecutor {
 

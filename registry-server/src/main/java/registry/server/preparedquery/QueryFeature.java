@@ -15,9 +15,10 @@ public final class QueryFeature implements Feature {
 
     @Override
     public List<TableSpec<?>> tables() {
-        // Rows are not filtered by ACLs, because any caller may execute a query. The endpoint
-        // decides who may read a query's definition. Memory limits treat queries as application
-        // data, because any application with session:write can create nameless queries.
+        // ACLs do not filter this table, because any caller may execute a query. The endpoint
+        // checks whether the caller may read a query's definition. Queries count as application
+        // data for the memory limits, because any application with session:write can create
+        // unnamed queries.
         return List.of(
                 TableSpec.filtered(
                         QueryTable.QUERIES,

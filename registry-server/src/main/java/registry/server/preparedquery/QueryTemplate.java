@@ -20,8 +20,9 @@ import registry.rpc.filter.BoundedRegex;
 import registry.server.state.Deterministic;
 
 /**
- * A prepared query template, which is rendered from the name in the request. For any template,
- * rendering takes linear time and makes at most {@link #MAX_VARIABLES} copies of the name.
+ * A compiled prepared query template. Rendering fills in the template's variables from the query
+ * name in the request. To bound the cost, rendering takes linear time, and a template may contain
+ * at most {@link #MAX_VARIABLES} variables.
  */
 @Deterministic
 record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {

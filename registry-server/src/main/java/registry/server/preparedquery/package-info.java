@@ -1,4 +1,4 @@
-/** The storage, templates and execution of prepared queries. */
+/** Prepared queries, including their storage, their execution and query templates. */
 @NullMarked
 package registry.server.preparedquery;
 

@@ -101,8 +101,8 @@ public interface Consensus extends AutoCloseable {
     }
 
     /**
-     * Runs an action and prevents this leader from adding voters or learners until it returns.
-     * First waits for any membership change in progress to finish.
+     * Runs an action while this leader is prevented from adding voters or learners. If Autopilot is
+     * currently changing the membership, waits for that change to finish first.
      */
     default void withoutNewMembers(Runnable action) {
         action.run();
@@ -122,8 +122,9 @@ public interface Consensus extends AutoCloseable {
     }
 
     /**
-     * Returns the metadata that the servers of this cluster have reported on the RPC port, by node
-     * ID. The map is immutable, and the same instance is returned until the metadata changes.
+     * Returns the metadata of this cluster's servers, such as their heap sizes, by node ID. Each
+     * server reports its own metadata over RPC. The map is immutable, and the same instance is
+     * returned until the metadata changes.
      */
     default Map<String, Map<String, String>> reportedFacts() {
         return Map.of();
@@ -164,8 +165,8 @@ public interface Consensus extends AutoCloseable {
     void transferLeadership(String id);
 
     /**
-     * Transfers leadership, if this server has it, in preparation for a graceful leave. Blocks for
-     * up to five seconds until another server is the leader.
+     * Prepares for a graceful leave by transferring leadership if this server is the leader. Blocks
+     * until another server is the leader, but for no more than five seconds.
      */
     default void relinquishLeadership() {}
 

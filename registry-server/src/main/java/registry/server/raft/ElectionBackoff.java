@@ -55,8 +55,9 @@ final class ElectionBackoff {
     synchronized void onElectionFailed(long now) {
         backOff(currentDoublings(now) + 1, now);
         hasPreviousTerm =
-                false; // The next term retries this election, so it must not cause a second
-        // backoff.
+                false; // The failed election is retried in a new term. Forget the previous term, so
+                       // that the start of the
+        // new term does not double the timeout a second time.
     }
 
     /** Records that a timer fired {@code delayNanos} after its scheduled time. */

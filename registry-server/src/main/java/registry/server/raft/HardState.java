@@ -99,8 +99,9 @@ final class HardState implements RaftMetaStorage {
         byte[] name =
                 peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
         store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
-        // JRaft stores a new term before it votes for another server in that term. A new term that
-        // arrives with a vote therefore means that this server is a candidate.
+        // When JRaft votes for another server, it stores the new term and the vote in separate
+        // calls. If a single call sets both a new term and a vote, this server has therefore
+        // become a candidate and voted for itself.
         boolean isNewTerm = newTerm > term;
         term = newTerm;
         vote = peer.copy();

@@ -186,9 +186,9 @@ public final class JraftNode implements AutoCloseable {
      * there is room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command) {
-        // Reject the command if this leader is still applying entries of earlier terms. The
-        // command was validated against an outdated state, and followers could apply it long
-        // before the leader does.
+        // Reject the command if this leader is still applying entries of earlier terms, for two
+        // reasons. The command was validated against an outdated state. Also, the followers could
+        // apply the command long before the leader does.
         if (closed || !hasAppliedEarlierTerms() || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
@@ -198,7 +198,8 @@ public final class JraftNode implements AutoCloseable {
             // forever.
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
-        // Update both counters before the comparison, because decrementPending() decrements both.
+        // Increment both counters before checking either limit, because decrementPending() always
+        // decrements both.
         int queuedCommands = pendingCommands.incrementAndGet();
         long queuedBytes = pendingBytes.addAndGet(bytes);
         if (queuedCommands > JraftOptions.MAX_PENDING_COMMANDS || queuedBytes > MAX_PENDING_BYTES) {
@@ -342,8 +343,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Returns an index from JRaft. If JRaft is stalled or stopped, returns the index of the last
-     * applied command instead.
+     * Calls one of JRaft's index getters and returns the result. If JRaft is stalled or stopped,
+     * returns the index of the last applied command instead.
      */
     private long indexOrApplied(Supplier<Long> index) {
         return node.query(index, fsm.appliedIndex());
@@ -389,8 +390,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot if any entry has been applied since the last one. Without new entries, JRaft
-     * would write no snapshot but would still truncate the log up to the existing one.
+     * Takes a snapshot, unless no entry has been applied since the last snapshot. JRaft must not be
+     * called in that case, because it would skip the snapshot but still truncate the log up to the
+     * last one.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {

@@ -32,10 +32,9 @@ final class JraftOptions {
 
     /**
      * The maximum number of pipelined AppendEntries requests per peer, not counting the one being
-     * sent. JRaft stops adding commands to a request once it holds 512 KiB. While the maximum
-     * number of requests is in flight, new commands are batched into one request, which needs only
-     * one fsync and one response. A higher limit would therefore add overhead without reducing
-     * latency.
+     * sent. When this limit is reached, new commands accumulate and are then sent together, in
+     * requests of up to about 512 KiB. Each of those requests needs only one fsync and one
+     * response. A higher limit would reduce this batching without reducing latency.
      */
     private static final int MAX_INFLIGHT_MESSAGES = 2;
 

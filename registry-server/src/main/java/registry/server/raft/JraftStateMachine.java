@@ -75,9 +75,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns whether this server is the only voter. When a voter is added, the value becomes false
-     * once the joint configuration is committed. Until then, no other server can be elected without
-     * this server's vote.
+     * Returns whether this server is the only voter. While a second voter is being added, the
+     * result stays true until the joint configuration is committed. This is safe because, until
+     * then, no other server can be elected without this server's vote.
      */
     boolean isSoleVoter() {
         return soleVoter;
@@ -162,9 +162,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns whether this server is the only voter. Returns false if this server has already lost
-     * leadership, in which case JRaft throws an exception. If that exception escaped, JRaft would
-     * permanently stop applying log entries.
+     * Returns whether this server is the leader and the only voter. JRaft's getter for the voters
+     * throws an exception if this server has already lost leadership. That exception must be
+     * caught, or JRaft would permanently stop applying log entries.
      */
     private boolean hasSingleVoter() {
         try {

@@ -432,8 +432,9 @@ final class RaftConnections implements AutoCloseable {
                     && entryWorker.getQueue().isEmpty()
                     && entryWorker.getActiveCount() == 0) {
                 handling
-                        .run(); // A heartbeat can run inline: it overtakes no queued entries and
-                                // writes none.
+                        .run(); // The heartbeat can be handled on this thread. It writes no log
+                                // entries, and no earlier request is
+                // queued or running, so the order of requests is preserved.
                 return;
             }
             try {

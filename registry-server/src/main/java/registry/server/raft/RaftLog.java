@@ -90,8 +90,9 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Prevents the entries from {@code index} on from being discarded when JRaft compacts the log.
-     * They are needed to recover from the older snapshot if the newer one is damaged.
+     * Sets the index of the first entry that log compaction must keep. If the newest snapshot is
+     * damaged, the server recovers by loading the previous snapshot and replaying the entries from
+     * this index.
      */
     void keepFrom(long index) {
         keepFrom = index;

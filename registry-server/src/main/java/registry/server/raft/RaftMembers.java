@@ -39,10 +39,10 @@ public record RaftMembers(
         RaftListener listener) {
     /**
      * The number of election timeouts that a leader waits for a quorum to respond before it steps
-     * down. After the first timeout, the leader stops serving consistent reads, and the other
-     * servers may elect a new leader. The leader waits longer to step down because the cause may be
-     * an overloaded host. In that case, a new election would take even longer than the slow
-     * responses.
+     * down. After the first timeout, the leader already stops serving consistent reads, and the
+     * other servers may elect a new leader. Stepping down is delayed because the responses may only
+     * be late, for example on an overloaded host. Waiting for late responses is faster than holding
+     * an election on such a host.
      */
     private static final int STEP_DOWN_TIMEOUT_FACTOR = 3;
 

@@ -53,12 +53,13 @@ public final class RaftStorage {
     private volatile List<Predecessor> predecessors;
 
     /**
-     * Opens the log and the newest valid snapshot. A new Raft ID is synced to disk before this
-     * constructor returns, because other servers may use it to bootstrap a cluster.
+     * Opens the log and the newest valid snapshot. If this server has no Raft ID yet, generates one
+     * and syncs it to disk before returning. The ID must be durable because other servers may use
+     * it to bootstrap a cluster.
      *
      * @param store the database, which the caller remains responsible for closing
-     * @param nodeName the name from which part of a new Raft ID is derived; see {@link
-     *     #belongsToNode}
+     * @param nodeName the name of this node, from which half of a new Raft ID is derived; see
+     *     {@link #belongsToNode}
      * @throws DamagedDatabaseException if log entries, a required snapshot or the Raft ID are
      *     missing
      */
@@ -125,16 +126,17 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the cluster ID from the row backups of a damaged database, or an empty string if they
-     * do not contain it.
+     * Returns the cluster ID that is stored in the given backup rows, or an empty string if there
+     * is none. Used when the database itself is damaged.
      */
     public static String clusterId(List<RowBackups.Row> backups) {
         return findBackup(backups, CLUSTER_ID).orElse("");
     }
 
     /**
-     * Returns whether the row backups of a damaged database contain the address of any other
-     * server. Returns empty if the address list has no backup.
+     * Returns whether the given backup rows contain the address of any other server. Returns an
+     * empty {@code Optional} if the address list was never backed up. Used when the database itself
+     * is damaged.
      */
     public static Optional<Boolean> hasPeers(List<RowBackups.Row> backups) {
         return findBackup(backups, ADDRESSES).map(addresses -> !addresses.isEmpty());
@@ -162,8 +164,8 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns whether this server has log entries or a snapshot. If it does, the Raft configuration
-     * is read from them.
+     * Returns whether this server has log entries or a snapshot. If so, JRaft takes its
+     * configuration from that data instead of from the initial voters.
      */
     public boolean hasHistory() {
         return !log.isEmpty() || snapshots.newest() != null;
@@ -191,8 +193,8 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the clusters that this server's cluster has replaced through recovery with {@code
-     * peers.json}, oldest first.
+     * Returns the earlier clusters that this cluster has replaced, oldest first. Each recovery with
+     * {@code peers.json} creates a new cluster that replaces the previous one.
      */
     public List<Predecessor> predecessors() {
         return predecessors;
@@ -211,8 +213,9 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the IDs of the clusters that are related to this one through a copied disk. Either
-     * cluster may be the one that was recovered from the copy.
+     * Returns the IDs of the clusters that are clones of this cluster, or of which this cluster is
+     * a clone. A clone is created when a copy of a server's disk is recovered with {@code
+     * peers.json} while the original cluster keeps running.
      */
     public Set<String> clonedClusterIds() {
         return readMeta(COPIES).lines().collect(Collectors.toSet());
@@ -257,8 +260,8 @@ public final class RaftStorage {
 
     /**
      * Durably stores the addresses of the other servers, so that this server can reconnect
-     * immediately after a restart. Also rewrites the row backups that are needed to repair a
-     * damaged database.
+     * immediately after a restart. Also backs up the addresses and the cluster ID outside the
+     * database, for use if the database is damaged.
      */
     public void saveAddresses(SortedMap<String, InetSocketAddress> addresses) {
         var lines = new StringBuilder();

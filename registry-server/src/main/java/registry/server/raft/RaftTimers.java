@@ -17,7 +17,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * A timer factory that runs all JRaft timers on three threads, one of which sends heartbeats.
- * JRaft's default uses four timer wheels that tick every millisecond and a pool of six threads.
+ * JRaft's default uses four timer wheels that tick every millisecond, and a pool of three threads
+ * per CPU (at most 20).
  *
  * <p>The election, vote and step-down timers are scaled by {@link ElectionBackoff}. The leader's
  * quorum check can also be postponed, because JRaft would step down after even a brief loss of
@@ -41,7 +42,10 @@ public final class RaftTimers implements RaftTimerFactory {
 
     private static final Map<String, ElectionBackoff> BACKOFFS = new ConcurrentHashMap<>();
 
-    /** The conditions under which a leader's quorum check may run, by node name. */
+    /**
+     * The condition that each node has registered with {@code setQuorumCheckCondition}, by node
+     * name.
+     */
     private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS =
             new ConcurrentHashMap<>();
 
@@ -125,18 +129,19 @@ public final class RaftTimers implements RaftTimerFactory {
     }
 
     /**
-     * A timer whose delays are scaled by the election backoff.
+     * A timer whose delays are multiplied by the election backoff factor.
      *
-     * @param firesOnFailedElection whether an expiry means that an election ended without a leader
-     * @param shouldRun evaluated when the timer expires. If it returns false, the task does not run
-     *     and the timer is restarted.
+     * @param firesOnFailedElection whether this timer fires only when an election has ended without
+     *     a leader
+     * @param shouldRun a condition that is checked when the timer fires. If it is false, the timer
+     *     is restarted instead of running the task.
      */
     private record BackoffTimer(
             ElectionBackoff backoff, boolean firesOnFailedElection, BooleanSupplier shouldRun)
             implements Timer {
         /**
-         * Schedules a task. Once the task has been postponed, the returned handle can no longer
-         * cancel it.
+         * Schedules a task. If {@code shouldRun} is false when the timer fires, the task is
+         * scheduled again. The returned handle cannot cancel the rescheduled task.
          */
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {

@@ -71,8 +71,8 @@ public final class WriteTimeout {
                     result.completeExceptionally(timedOut());
                 }
             });
-            // Clear the flag before checking for pending writes, so that a new write is either
-            // seen here or starts a new thread.
+            // Clear the flag before checking for pending writes. A write that arrives concurrently
+            // is then either noticed by this loop or starts a new checking thread.
             checking.set(false);
         } while (!deadlines.isEmpty() && claimChecking());
     }

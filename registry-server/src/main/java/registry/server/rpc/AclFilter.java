@@ -15,9 +15,10 @@ public interface AclFilter {
     Authorizer caller(State state, ServerRequest request);
 
     /**
-     * Returns the rows that the response may contain.
+     * Returns a view of the state that contains only the rows that the caller may see.
      *
-     * @param onRow called for each row that a caller with restricted permissions examines
+     * @param onRow called for each row that the read examines. It is not called if the caller has
+     *     all permissions.
      */
     State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow);
 

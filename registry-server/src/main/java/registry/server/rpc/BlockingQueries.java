@@ -62,14 +62,17 @@ public final class BlockingQueries implements AutoCloseable {
     private static final int MAX_CACHED_RESPONSE_BYTES = 1 << 20;
 
     /**
-     * The maximum size up to which an uncached response is buffered. The limit is low because
-     * hundreds of responses may be waiting to be sent.
+     * The maximum size of an uncached response that is buffered in memory. Larger responses are
+     * streamed. The limit is low because hundreds of responses may be waiting to be sent.
      */
     private static final int MAX_UNCACHED_RESPONSE_BYTES = 64 << 10;
 
     private static final int MAX_BUFFERED_RESPONSE_BYTES = 32 << 20;
 
-    /** The maximum wait time for a query whose index is ahead of the leader's. */
+    /**
+     * The maximum wait time for a blocking query whose {@code ?index} is higher than the leader's
+     * current index.
+     */
     private static final Duration FUTURE_INDEX_TIMEOUT = Duration.ofSeconds(2);
 
     private final StateStore store;
@@ -84,7 +87,8 @@ public final class BlockingQueries implements AutoCloseable {
     /**
      * Creates the read path.
      *
-     * @param store a store whose watches pass their waiters to {@link #wake}
+     * @param store the state store, which must be configured to call {@link #wake} with the threads
+     *     whose watches have fired
      * @param planner plans a read, or rejects it with an {@link ApiException}
      * @param cache a cache created by {@link #newCache()}
      */
@@ -160,8 +164,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Serves a read if that is cheap and needs no blocking, and otherwise returns null; see {@link
-     * ServerClient#tryQuery}.
+     * Tries to serve a read without blocking. Returns null if the read is expensive, would block or
+     * fails. See {@link ServerClient#tryQuery}.
      */
     public @Nullable ApiResponse readNow(ServerRequest request) {
 
@@ -182,7 +186,8 @@ public final class BlockingQueries implements AutoCloseable {
                     });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
-            return null; // The caller falls back to read(), which reports the error.
+            return null; // On null, the caller repeats the request with read(), which reports the
+                         // error.
         }
     }
 
@@ -208,8 +213,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Blocks until the result may differ from the client's, the query would fail, or the wait time
-     * elapses.
+     * Blocks until the result may have changed since the index that the client sent. Also returns
+     * when the wait time elapses or the query can no longer succeed.
      */
     private void awaitChange(ServerRequest request, ReadPlan readPlan) throws InterruptedException {
         Duration maxWait = request.maxWait();
@@ -365,7 +370,8 @@ public final class BlockingQueries implements AutoCloseable {
         }
 
         /**
-         * Returns a new filtered view of the state, which records whether a hidden row is skipped.
+         * Returns a new view of the state that contains only the rows that the caller may see. The
+         * view records whether it has hidden any row from the query.
          */
         private State rows() {
             return access.visible(state, caller, request, throttle::countRow);

@@ -130,8 +130,9 @@ public final class EndpointRegistry {
     }
 
     /**
-     * Rejects a write if an older agent has dropped one of its parameters and this server supports
-     * that parameter.
+     * Rejects a write if the forwarding agent dropped a parameter that this server supports. An
+     * older agent drops the parameters that it does not know, and reports their names to the
+     * server.
      */
     private static void rejectParamsIgnoredByAgent(ServerRequest request) {
         for (String param : IgnoredParams.of(request)) {

@@ -99,9 +99,11 @@ public final class FieldLimits {
     }
 
     /**
-     * Checks all fields of a public record, recursively.
+     * Checks all fields of a record against the limits, including nested values. The record class
+     * must be public.
      *
-     * @throws ApiException BAD_REQUEST that names the field and its limit
+     * @throws ApiException of kind {@code BAD_REQUEST} if a field exceeds its limit. The message
+     *     names the field and the limit.
      */
     public static void check(Record record) {
         if (storesNothing(record)) {

@@ -40,9 +40,9 @@ public final class LeaderForwarder extends RetryingServerClient {
     private static final long CHECK_INTERVAL_MILLIS = 200;
 
     /**
-     * The number of consecutive {@code checkServers} runs that abort pending requests after a
-     * leader change. The abort is repeated to catch requests that were still being sent to the old
-     * leader during the first run.
+     * The number of times that {@code checkServers} aborts pending requests after a leader change.
+     * One abort is not enough, because it can miss a request that is being sent to the old leader
+     * at the same moment.
      */
     private static final int ABANDON_CHECKS = 3;
 
@@ -62,8 +62,8 @@ public final class LeaderForwarder extends RetryingServerClient {
     private volatile @Nullable OtherServer substitute;
 
     /**
-     * Whether there are other voters. A single server needs no request IDs, because it never fails
-     * over.
+     * Whether the cluster has more than one voter. If it does not, writes need no request IDs,
+     * because they are never retried on another server.
      */
     private volatile boolean hasOthers = true;
 
@@ -166,8 +166,8 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     /**
-     * Aborts pending requests after a leader change so that they are retried, because the former
-     * leader may be frozen.
+     * Aborts the requests that may be waiting for a former leader, so that they are retried. The
+     * former leader may be frozen and never respond.
      */
     private void abandonFormerLeaders(String leader) {
         if (!leader.equals(lastLeader)) {
@@ -210,7 +210,8 @@ public final class LeaderForwarder extends RetryingServerClient {
      * Returns the RPC service for the servers of other datacenters. Their requests are never
      * forwarded to a third datacenter.
      *
-     * @param self supplies this server's entry in their WAN member lists
+     * @param self supplies the member entry with which this server identifies itself to those
+     *     servers
      */
     public Protocol wanService(String datacenter, Supplier<Member> self) {
         return new RpcServer(local, this, self::get, Datacenters.NONE, routes)
@@ -263,8 +264,9 @@ public final class LeaderForwarder extends RetryingServerClient {
         if (leader.isEmpty()) {
             return anyRelay().orElse(localTarget);
         }
-        // The first attempt always goes to the leader. A relayed request gets only one attempt, so
-        // servers that cannot reach the leader do not relay it in a loop.
+        // Try the leader directly first. Relay through another server only if that attempt failed
+        // and the leader is not connected. The relaying server makes only one attempt, so it does
+        // not relay the request again, and no loop can form.
         RemoteServer direct = others.computeIfAbsent(leader, OtherServer::new).direct;
         return direct == lastFailed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
     }
@@ -291,9 +293,9 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);
         }
-        // A request with no leader wait may have been relayed by a server that has lost the
-        // leader. If this server knows no leader either, handle the request locally to avoid a
-        // forwarding loop.
+        // If the request must not wait for a leader, it may have been relayed by a server that
+        // knows no leader. If this server knows no leader either, relaying it again could create a
+        // loop, so handle it locally.
         return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);

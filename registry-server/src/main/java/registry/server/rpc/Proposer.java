@@ -14,7 +14,10 @@ public interface Proposer {
      */
     <R> R propose(Op<R> op);
 
-    /** Returns a proposer that first passes each command to a check, which throws to reject it. */
+    /**
+     * Returns a proposer that runs {@code check} on each command before proposing it. The check
+     * rejects a command by throwing an exception.
+     */
     default Proposer checkedBy(Consumer<Op<?>> check) {
         return new Proposer() {
             @Override

@@ -19,8 +19,9 @@ import registry.rpc.ServerRequest;
  * that ACLs then hide. A read therefore runs in up to two attempts, and must have no side effects:
  *
  * <ol>
- *   <li>The first attempt runs on the calling thread. It is aborted if it examines more than {@link
- *       #MAX_CHEAP_ROWS} rows or calls {@link #markExpensive}.
+ *   <li>The first attempt runs on the calling thread. It is aborted if it calls {@link
+ *       #markExpensive}, or if the caller has restricted permissions and the read examines more
+ *       than {@link #MAX_CHEAP_ROWS} rows.
  *   <li>The second attempt waits for a per-client permit and runs on a platform thread. The
  *       operating system preempts that thread, whereas a virtual thread would occupy its carrier.
  * </ol>
@@ -30,12 +31,18 @@ import registry.rpc.ServerRequest;
 public final class ReadThrottle {
     private static final int MAX_CHEAP_ROWS = 256;
 
-    /** The separator between the agent and its client in {@link ServerRequest#client}. */
+    /**
+     * The character in {@link ServerRequest#client} that separates the agent's host from the name
+     * of the client that called the agent.
+     */
     static final char AGENT_SEPARATOR = ' ';
 
     private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
 
-    /** The threads for expensive reads. {@link ClientQuota#LONG_READS} bounds how many are busy. */
+    /**
+     * The thread pool for expensive reads. The pool itself is unbounded, but {@link
+     * ClientQuota#LONG_READS} limits the number of concurrent reads.
+     */
     private static final Executor THREADS =
             new ThreadPoolExecutor(
                     0,
@@ -45,7 +52,10 @@ public final class ReadThrottle {
                     new SynchronousQueue<>(),
                     Thread.ofPlatform().name("expensive-read-", 0).daemon().factory());
 
-    /** The exception that aborts a first attempt. */
+    /**
+     * The exception that aborts the first attempt of a read when the read turns out to be
+     * expensive.
+     */
     private static final class ExpensiveReadException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -71,21 +81,25 @@ public final class ReadThrottle {
         return result == null ? runExpensive(request.client(), read) : result;
     }
 
-    /** Runs a read without blocking, and returns null if the read is expensive. */
+    /**
+     * Runs the first attempt of a read on the calling thread. Returns null if the attempt was
+     * aborted because the read is expensive.
+     */
     static <T> @Nullable T runIfCheap(Function<ReadThrottle, T> read) {
         var throttle = new ReadThrottle();
         throttle.mayAbort = true;
         try {
             return read.apply(throttle);
         } catch (RuntimeException e) {
-            // Check the flag instead of the exception type, because the JSON serializer wraps
-            // exceptions.
+            // Check the flag instead of catching ExpensiveReadException, because the JSON
+            // serializer may have wrapped that exception in another one.
             if (throttle.aborted) {
                 return null;
             }
             throw e;
         } finally {
-            // A streamed response examines rows later; ThrottledBody limits that work.
+            // A streamed response continues to examine rows after this method has returned, and
+            // must not be aborted then. ThrottledBody throttles that work instead.
             throttle.mayAbort = false;
         }
     }
@@ -116,8 +130,9 @@ public final class ReadThrottle {
     }
 
     /**
-     * Declares that the work that follows is expensive. This aborts a first attempt and has no
-     * effect otherwise.
+     * Marks the read as expensive. During the first attempt, this method throws an exception that
+     * aborts the attempt, so that the read can be repeated on a platform thread. At any other time,
+     * it does nothing.
      */
     void markExpensive() {
         if (mayAbort) {

@@ -22,7 +22,10 @@ public final class ResponseCache {
 
     private record Entry(long index, ApiResponse response) {}
 
-    /** The maximum size of a small response, which holds about a hundred instances or keys. */
+    /**
+     * The maximum body size of a response that counts as small. This is enough for about a hundred
+     * instances or keys.
+     */
     private static final int MAX_SMALL_BYTES = 64 << 10;
 
     /**

@@ -145,7 +145,8 @@ public final class RpcServer implements PeerConnection.Handler {
             throw ApiException.badRequest("rpc: only servers may forward requests");
         }
         if (!frame.request().datacenter().isEmpty()) {
-            // This throws if the request cannot be forwarded to that datacenter.
+            // Validate the datacenter early. The lookup throws if the request cannot be forwarded
+            // there.
             datacenters.in(frame.request().datacenter());
         }
         if (frame.request().isWrite()) {
@@ -215,7 +216,10 @@ public final class RpcServer implements PeerConnection.Handler {
                 WriteContext.as(frame.write(), () -> reply(frame, serverRequest)));
     }
 
-    /** Handles a forwarded request locally, and routes any other request. */
+    /**
+     * Returns the response to a request. If another server has forwarded the request, this server
+     * handles it locally. Otherwise the router chooses the server.
+     */
     private ApiResponse reply(RpcCodec.RpcRequest frame, ServerRequest serverRequest)
             throws InterruptedException {
         return frame.forwarded()
@@ -299,9 +303,9 @@ public final class RpcServer implements PeerConnection.Handler {
         /**
          * Creates a read.
          *
-         * @param running the connection's reads by attempt ID; this read removes itself when it
-         *     ends
-         * @param permit the quota permit, which is released when the read ends
+         * @param running the reads in progress on the connection, by attempt ID. This read removes
+         *     itself from the map when it ends.
+         * @param permit the permit from the RPC read quota, which is released when the read ends
          */
         RemoteRead(
                 PeerConnection.Request request,

@@ -142,8 +142,8 @@ public final class ServerRoute<E> implements RpcRoute {
     }
 
     /**
-     * Declares a query without ACL row filtering. Its check and its planner must enforce all
-     * permissions themselves.
+     * Declares a query whose rows are not filtered by ACLs. The given {@code check} and {@code
+     * planner} must enforce all permissions themselves.
      */
     public static <E> ServerRoute<E> unfilteredQuery(
             String path,

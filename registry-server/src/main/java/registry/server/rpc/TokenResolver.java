@@ -7,10 +7,16 @@ import registry.server.state.State;
 @FunctionalInterface
 public interface TokenResolver {
     /**
-     * The index scope of tokens, policies and roles. Its index advances and its watchers wake
-     * whenever the result of {@link #resolve} may have changed. There are two exceptions. When a
-     * token expires, the index advances only once the leader has deleted the token. The guarantee
-     * also does not cover the node tokens that agents generate for themselves.
+     * The index scope of tokens, policies and roles. Whenever the result of {@link #resolve} may
+     * have changed, the index of this scope advances and the queries that watch it are woken. There
+     * are two exceptions:
+     *
+     * <ul>
+     *   <li>When a token expires, the index does not advance until the leader has deleted the
+     *       token.
+     *   <li>The index does not track the node tokens that agents generate for themselves, because
+     *       their permissions depend on gossip and the catalog.
+     * </ul>
      */
     String SCOPE = "acl";
 

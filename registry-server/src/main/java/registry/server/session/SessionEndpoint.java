@@ -33,8 +33,8 @@ import registry.server.state.Tx;
 /** The {@code /v1/session} endpoints. Source: Consul 1.9.8 */
 public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration minTtl) {
     /**
-     * The multiple of its TTL after which a session expires. The margin is needed because Consul
-     * clients may wait a full TTL before they renew.
+     * The factor by which a session's TTL is multiplied to get the time until the session expires.
+     * This margin is needed because Consul clients may wait a full TTL before they renew.
      */
     public static final int GRACE_TTLS = 2;
 
@@ -91,8 +91,9 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         long graceMillis = ttl(session.ttl()).toMillis() * GRACE_TTLS;
         var create = new SessionOp.Create(session, graceMillis);
         String id = timers.renewing(session.id(), () -> proposer.propose(create));
-        // If this request is a retry, the result is the ID of the session that the first attempt
-        // created, not session.id(). Restart the timer of that session too.
+        // If this request is a retry, the first attempt may already have created a session with a
+        // different ID. The proposal then returns that ID, so restart the timer for the returned
+        // ID as well.
         return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
     }
 
@@ -193,10 +194,11 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Proposes a command. If the caller has no {@code session:write} permission on any node,
-     * evaluates the command locally instead, because such a caller must not be able to append to
-     * the Raft log. Such a caller gets this far only if the session does not exist, so the command
-     * changes nothing.
+     * Proposes a command, unless the caller lacks {@code session:write} on every node. Such a
+     * caller must not be able to append to the Raft log, so the command is evaluated locally
+     * instead. This is safe because such a caller passes the ACL check only if the session does not
+     * exist, in which case the command changes nothing. In ACL warn mode, the command is always
+     * proposed.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();

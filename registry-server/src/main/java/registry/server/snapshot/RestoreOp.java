@@ -49,14 +49,16 @@ public sealed interface RestoreOp extends Op<Boolean> {
         @Override
         public int featureLevelIn(StateView state) {
             if (state.table(RestoreTable.PARTS).below(restore + "/").size() != parts) {
-                // Chunks are missing, so no feature level is needed. The state machine will reject
-                // the command or return the result of an earlier attempt.
+                // The staged chunks do not form a complete archive, so this command cannot restore
+                // anything and needs only the base level. The state machine will reject the
+                // command or return the result of an earlier attempt.
                 return FeatureLevels.BASE;
             }
             try {
                 return SnapshotArchive.featureLevel(RestoreTable.archive(state, restore));
             } catch (IOException e) {
-                // A damaged archive must not raise the level.
+                // Reject a damaged archive now, so that it cannot raise the cluster's feature
+                // level.
                 throw ApiException.rejected(String.valueOf(e.getMessage()));
             }
         }

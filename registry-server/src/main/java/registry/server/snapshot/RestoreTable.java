@@ -63,7 +63,7 @@ public final class RestoreTable {
                     .mapToLong(table -> table.bytes() + ROW_OVERHEAD_BYTES * table.rows())
                     .sum();
         } catch (IOException e) {
-            // The restore itself reports this error.
+            // Ignore the error here. It is reported when the restore is committed.
             return 0;
         }
     }

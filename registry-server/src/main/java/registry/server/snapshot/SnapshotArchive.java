@@ -50,8 +50,8 @@ public final class SnapshotArchive {
     public record Contents(ArchiveInfo info, List<StateCodec.Size> tables) {}
 
     /**
-     * Writes an archive with the restorable tables among {@code tables}. Does not close {@code
-     * out}.
+     * Writes an archive of the state. Tables in {@code tables} that are not restorable are omitted.
+     * Does not close {@code out}.
      */
     public static void write(
             ArchiveInfo info, State state, List<TableDef<?>> tables, OutputStream out)

@@ -29,8 +29,8 @@ public record SnapshotEndpoint(
     private static final Logger log = LoggerFactory.getLogger(SnapshotEndpoint.class);
 
     /**
-     * The permission for all snapshot operations, because an archive contains the secrets of all
-     * tokens.
+     * The permission that all snapshot operations require. It is {@code acl:write} because an
+     * archive contains the secrets of all tokens.
      */
     private static final Permission ACL_WRITE = Permission.write(Resource.ACL, "");
 

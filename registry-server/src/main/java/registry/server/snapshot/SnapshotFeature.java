@@ -13,7 +13,7 @@ import registry.server.feature.ServerContext;
 import registry.server.feature.TableSpec;
 import registry.server.state.ResultType;
 
-/** Saving and restoring snapshot archives. */
+/** The feature that saves and restores snapshot archives. */
 public final class SnapshotFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(SnapshotFeature.class);
     private static final Duration CLEANUP_INTERVAL = Duration.ofSeconds(30);

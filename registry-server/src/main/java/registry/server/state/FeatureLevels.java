@@ -57,8 +57,8 @@ public final class FeatureLevels {
     }
 
     /**
-     * Returns the highest feature level that the data in a state needs. Both the level of each
-     * non-empty table and the levels of its rows count.
+     * Returns the highest feature level that the data in a state requires. This is the maximum over
+     * the declared levels of all non-empty tables and the levels that their rows use.
      */
     public static int usedByRows(StateView state) {
         int level = BASE;

@@ -7,7 +7,10 @@ import registry.api.ApiException;
 
 /** Utilities for table keys: case folding, unambiguous joining of parts, and ordering. */
 public final class Keys {
-    /** The terminator of a key part, and of a name in a watch path. {@link #join} escapes it. */
+    /**
+     * The character that terminates each name in a watch path and separates the parts of a key. If
+     * a part contains this character, {@link #join} escapes it.
+     */
     public static final char END = '\0';
 
     /**

@@ -22,10 +22,10 @@ public interface ResultType<R> {
     String name();
 
     /**
-     * Returns the stored form of a result.
+     * Encodes a result as a string for storage.
      *
-     * @param maxLength the maximum length that the caller stores. An implementation may return null
-     *     instead of a longer string.
+     * @param maxLength the length of the longest string that the caller will store. If the encoded
+     *     result would be longer, an implementation may return null.
      */
     @Nullable String encode(R result, int maxLength);
 
@@ -37,8 +37,8 @@ public interface ResultType<R> {
     }
 
     /**
-     * Returns the result to report for a {@linkplain #isRolledBack rollback} whose details were too
-     * large to store.
+     * Returns a placeholder for a {@linkplain #isRolledBack rolled-back} result that was too large
+     * to store. A retry of the command receives this placeholder instead of the original result.
      */
     default R rollbackWithoutDetails() {
         throw new UnsupportedOperationException(name() + " has no rollback result");

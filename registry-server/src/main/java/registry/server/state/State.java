@@ -29,7 +29,9 @@ public record State(
     }
 
     /**
-     * Returns whether a read of this state has skipped a hidden row; see {@link Table#filtered}.
+     * Returns whether any table of this state has hidden a row from a reader. Only a {@linkplain
+     * Table#filtered filtered} table hides rows, typically because the caller's ACL token may not
+     * read them.
      */
     public boolean hasHidden() {
         return tables.values().stream().anyMatch(Table::hasHidden);

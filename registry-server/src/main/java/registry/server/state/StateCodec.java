@@ -19,8 +19,18 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
- * Encodes a state as a stream: a magic number, the required feature level, the base, the index and
- * the time, then every table that has rows, then the indexes. The caller adds a checksum.
+ * A codec that writes a {@link State} to a stream and reads it back. The stream contains, in this
+ * order:
+ *
+ * <ol>
+ *   <li>a magic number;
+ *   <li>the feature level that the state requires;
+ *   <li>the {@code base}, {@code index} and {@code time} of the state;
+ *   <li>every table that has rows;
+ *   <li>the index of each scope.
+ * </ol>
+ *
+ * <p>The format has no checksum. The caller must add one.
  */
 public final class StateCodec {
     private static final int MAGIC = 0x52475354; // "RGST" in ASCII.
@@ -76,10 +86,10 @@ public final class StateCodec {
     }
 
     /**
-     * Reads a state that {@link #write} wrote, and no bytes after it. Fields that this build does
-     * not know are ignored.
+     * Reads a state that was written by {@link #write}. Any bytes that follow the state remain in
+     * the stream. Unknown fields in a row are ignored.
      *
-     * @param stream a buffered stream
+     * @param stream the stream to read, which should be buffered
      * @throws IOException if the data is invalid or contains an unknown table
      */
     public State read(InputStream stream) throws IOException {
@@ -143,9 +153,9 @@ public final class StateCodec {
     }
 
     /**
-     * Interns the service ID, name and tags of a check, so that checks share them as they did
-     * before the snapshot. With a copy in each check, a state that fit in the heap might not fit
-     * after loading.
+     * Interns the service ID, service name and service tags of a check. Before the snapshot was
+     * written, all checks of a service shared these values. If each check had its own copy after
+     * loading, the state might no longer fit in the heap.
      */
     @SuppressWarnings("unchecked")
     private static HealthCheck shareServiceFields(HealthCheck check, Map<Object, Object> shared) {

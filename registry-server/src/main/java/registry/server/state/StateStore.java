@@ -35,8 +35,10 @@ public final class StateStore {
     }
 
     /**
-     * Returns the estimated total size of all rows ever replaced or deleted. A reader that holds an
-     * old state can use the increase in this value to estimate how much extra memory it retains.
+     * Returns the estimated total size, in bytes, of all rows ever replaced or deleted. A reader
+     * that holds an old state can use the increase in this value to estimate how much extra memory
+     * it retains. Replacing or discarding the whole state adds an amount that is larger than any
+     * heap.
      */
     public long replacedBytes() {
         return replacedBytes;

@@ -24,7 +24,7 @@ public final class Table<R> {
     private final List<PSortedMap<String, PSortedMap<String, R>>> groups;
     private final @Nullable Predicate<R> visible;
 
-    /** Whether a read has skipped a hidden row. */
+    /** Whether the filter of this view has hidden at least one row from a reader. */
     private volatile boolean skippedHiddenRow;
 
     private record CachedMax(String prefix, long number) {}
@@ -120,9 +120,10 @@ public final class Table<R> {
 
     /**
      * Returns a lazy view of the rows whose primary key starts with {@code prefix}. The view copies
-     * no rows, which saves memory when many clients read a large table concurrently. On a filtered
-     * table, both {@code size} and {@code isEmpty} visit every row with the prefix, so the table
-     * records whether any of those rows is hidden.
+     * no rows, which saves memory when many clients read a large table concurrently.
+     *
+     * <p>On a filtered table, both {@code size} and {@code isEmpty} visit every row with the
+     * prefix. This ensures that {@code hasHidden} reports any hidden row among them.
      */
     public Collection<R> viewBelow(String prefix) {
         PSortedMap<String, R> from = prefix.isEmpty() ? rows : rows.tailMap(prefix, true);
@@ -153,11 +154,12 @@ public final class Table<R> {
     }
 
     /**
-     * Returns the maximum of {@code number} over the rows whose key starts with {@code prefix}, or
-     * 0 if there are none. The last result is cached, because thousands of queries may watch the
-     * same prefix.
+     * Applies {@code number} to each row whose key starts with {@code prefix} and returns the
+     * largest value, or 0 if there is no such row. The result for the most recent prefix is cached,
+     * because thousands of queries may watch the same prefix.
      *
-     * @param number must be the same function in every call
+     * @param number extracts a value from a row. Every call must pass the same function, because
+     *     the cache is keyed only by the prefix.
      */
     public long largest(String prefix, ToLongFunction<R> number) {
         CachedMax last = largest;

@@ -10,12 +10,13 @@ import org.jspecify.annotations.Nullable;
  * and are compared by identity. A feature must declare a table before a command can write to it.
  *
  * @param name the table's name in snapshots
- * @param type the type of the rows, which snapshots contain as JSON
+ * @param type the type of the rows. Snapshots store each row as JSON.
  * @param order the order of the primary keys
  * @param key returns a row's primary key
- * @param restoreMapper null for a table that is local to this cluster: snapshot archives omit it,
- *     and a restore leaves it unchanged
- * @param scopes the index scopes that a restore always advances
+ * @param restoreMapper converts the rows of a snapshot archive during a restore. It is null if the
+ *     table is local to this cluster. Snapshot archives omit such a table, and a restore leaves it
+ *     unchanged.
+ * @param scopes the names of the blocking query indexes that every restore advances for this table
  * @param featureLevel the {@linkplain FeatureLevels feature level} that introduced the table
  */
 public record TableDef<R>(
@@ -31,11 +32,12 @@ public record TableDef<R>(
     public record SecondaryIndex<R>(Function<R, @Nullable String> key) {}
 
     /**
-     * The values that adjust restored rows to this cluster.
+     * The values needed to convert the indexes and times in restored rows to those of this cluster.
      *
-     * @param index the new index of the restored rows, which is above every index of both clusters
-     * @param timeShift the milliseconds to add to a restored time to get a {@link State#time} of
-     *     this cluster
+     * @param index the new index of the restored rows. It is higher than every index in the
+     *     snapshot and in the current state.
+     * @param timeShift the number of milliseconds to add to a time in the snapshot to convert it to
+     *     the {@link State#time} of this cluster
      */
     public record RestoreOffset(long index, long timeShift) {}
 
@@ -80,10 +82,11 @@ public record TableDef<R>(
     }
 
     /**
-     * Returns a copy of this definition for a table that snapshot archives contain and a restore
-     * replaces.
+     * Returns a copy of this definition that marks the table as restorable. Snapshot archives
+     * contain such a table, and a restore replaces its rows.
      *
-     * @param advancedScopes the index scopes that a restore always advances
+     * @param advancedScopes the names of the blocking query indexes that every restore advances for
+     *     this table
      */
     public TableDef<R> restoredBy(RestoreMapper<R> mapper, String... advancedScopes) {
         return new TableDef<>(

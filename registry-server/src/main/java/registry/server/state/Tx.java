@@ -41,15 +41,19 @@ public final class Tx implements StateView {
     private PMap<TableDef<?>, Table<?>> tables;
     private PSortedMap<String, Long> indexes;
 
-    /** The amount by which a restore has raised the index of this command. */
+    /**
+     * The amount that a restore has added to {@code index} to make it higher than the index of the
+     * snapshot. It is 0 for all other commands.
+     */
     private long indexIncrease;
 
     private boolean replaced;
     private long replacedBytes;
 
     /**
-     * Creates a transaction outside the state machine, for a dry run or an import. It does not
-     * check writes against a schema or cascade deletes.
+     * Creates a transaction outside the state machine, for a read-only evaluation, a dry run or an
+     * import. The transaction does not check writes against a schema and does not apply cascading
+     * deletes.
      */
     public Tx(State before, long index, long time) {
         this(before, index, time, null, null, tx -> {});
@@ -205,13 +209,15 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Replaces every restorable table with the rows of a snapshot. The index of this command is
-     * raised above every index of both states and assigned to every remaining scope. As a result,
-     * all blocking queries wake and no index repeats or decreases.
+     * Replaces the rows of every restorable table with the rows of a snapshot.
+     *
+     * <p>If necessary, the index of this command is first raised above the index of the snapshot.
+     * Every scope of the restored state then receives this index, so clients never see an index
+     * repeat or decrease. All blocking queries are woken.
      *
      * @param other a state written by {@link StateCodec}
-     * @throws IOException if the snapshot is invalid or needs a higher feature level than the state
-     *     has; nothing has changed in that case
+     * @throws IOException if the snapshot is invalid or needs a higher feature level than the
+     *     current state has. The transaction is unchanged in that case.
      */
     public void restore(InputStream other) throws IOException {
         // Omit tables above the state's feature level. Older servers do not know these tables and
@@ -247,7 +253,10 @@ public final class Tx implements StateView {
         return Table.of(def, rows);
     }
 
-    /** Applies the cascading changes that follow from the changes so far. */
+    /**
+     * Applies the side effects of the changes made so far. For example, deleting a node also
+     * invalidates its sessions.
+     */
     public void applyCascades() {
         cascade.accept(this);
     }
@@ -275,7 +284,10 @@ public final class Tx implements StateView {
         return deletions;
     }
 
-    /** Returns the written rows in order, including rows that the command deleted afterward. */
+    /**
+     * Returns every row that was passed to {@code put}, in the order of the calls. The list
+     * includes rows that the command later replaced or deleted.
+     */
     public List<Change<?>> placed() {
         return placed;
     }

@@ -1,10 +1,12 @@
 package registry.server.state;
 
 /**
- * Signals that a command wrote a row that needs a higher feature level than the state has. This is
- * a bug: the command did not declare the level that it needs. Older servers may apply the same
- * command without writing that row. This server would diverge from them whether it applied or
- * rejected the command.
+ * Signals that a command tried to write a row that needs a higher feature level than the state has.
+ * This is a bug: the command did not declare the level that it needs.
+ *
+ * <p>The server must halt, because older servers may apply the same command without writing that
+ * row. Both writing the row and rejecting the command would make this server's state differ from
+ * theirs.
  */
 public final class UndeclaredFeatureLevelException extends IllegalStateException {
     private static final long serialVersionUID = 1L;

@@ -71,11 +71,12 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Replaces the database with the one from another data directory. The old database and
-     * snapshots are moved to a {@code damaged-*} subdirectory, and the rest of the other directory
-     * is deleted. If the process crashes after the old database has been moved, the next {@link
+     * Replaces the database with the database of another data directory, and then deletes that
+     * directory. The old database and snapshots are kept in a {@code damaged-*} subdirectory. If
+     * the process crashes after the old database has been moved there, the next call to {@link
      * #open} completes the replacement.
      *
+     * @param source the data directory that contains the new database
      * @return the directory that contains the old files
      */
     public Path replaceDatabase(Path source) throws IOException {

@@ -69,7 +69,7 @@ public class NodeStore implements AutoCloseable {
     /** The key of an empty row that is written to force an fsync of all earlier writes. */
     private static final byte[] SYNC_ROW = utf8("sync");
 
-    /** The duration of a single write after which the disk is considered stalled. */
+    /** The disk is considered stalled if a single write has been running for longer than this. */
     private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private static final long CACHE_BYTES = 4 << 20;
@@ -307,7 +307,7 @@ public class NodeStore implements AutoCloseable {
         return runningWrites.values().stream().anyMatch(start -> now - start > STALL_TIMEOUT_NANOS);
     }
 
-    /** Writes a batch to RocksDB. All writes go through this method. */
+    /** Writes a batch to RocksDB. Every write batch goes through this method. */
     void commit(WriteBatch batch, boolean sync) throws RocksDBException {
         lockIfOpen();
         try {

@@ -82,14 +82,15 @@ public final class RowBackups implements AutoCloseable {
             size += record.length;
         } catch (IOException e) {
             log.warn("failed to write row backup: file={} error={}", file, e);
-            // The next write reopens the file and rewrites it if it ends in a partial record.
+            // The failed write may have left a partial record. Close the file, so that the next
+            // write reopens it and removes any such record.
             close();
         }
     }
 
     /**
-     * Makes all backups written so far durable. A failure is only logged, because backups are best
-     * effort.
+     * Makes the backups written so far durable. Backups are best effort: a failure is only logged,
+     * and nothing is synced if the last write failed.
      */
     public synchronized void sync() {
         if (out == null) {
@@ -128,7 +129,10 @@ public final class RowBackups implements AutoCloseable {
         }
     }
 
-    /** Returns all intact row backups. */
+    /**
+     * Returns the row backups. Damaged records are skipped. If the length prefix of a record is
+     * damaged, the records after it may be lost too.
+     */
     public List<Row> read() throws IOException {
         Map<String, byte[]> backups = new LinkedHashMap<>();
         readInto(backups);
@@ -160,8 +164,8 @@ public final class RowBackups implements AutoCloseable {
     }
 
     /**
-     * Reads all intact records into the map. Returns false if any record is damaged, in which case
-     * the file must be rewritten before it is appended to.
+     * Reads the records into the map and skips damaged ones. Returns false if any record is
+     * damaged. In that case, the file must be rewritten before more records are appended.
      */
     private boolean readInto(Map<String, byte[]> backups) throws IOException {
         boolean usable = true;

@@ -58,8 +58,8 @@ public record TxnEndpoint(
     private ApiResponse write(State state, Authorizer caller, ServerRequest request) {
         Txn requested = parse(request.body());
         if (!requested.writes()) {
-            // A transaction that only reads may need no permission. If it were accepted here, any
-            // client could append to the Raft log.
+            // Reject read-only transactions on this route. They may need no permissions, so
+            // accepting them would let any client append to the Raft log.
             throw ApiException.badRequest(
                     "transaction has no write operations; read-only transactions must use "
                             + "the RPC method "
@@ -210,8 +210,9 @@ public record TxnEndpoint(
                             check.verb(),
                             validator
                                     .complete(check.check().node(), check.check())
-                                    // Unlike a registration, a transaction does not derive the
-                                    // type from the definition.
+                                    // The validator derives a missing check type from the check
+                                    // definition. Transactions do not do this, so restore the type
+                                    // from the request.
                                     .with(c -> c.type = type));
         }
         return new Txn.Op(op.kv(), node, service, check);

@@ -141,8 +141,8 @@ final class TxnExecutor {
             case "get" -> {}
             case "set", "cas" -> put.accept(new CatalogChanges(tx));
             case "delete", "delete-cas" -> {
-                // Skip rows that do not exist, because an empty ID would deregister the whole
-                // node.
+                // Deregister only a row that exists. Otherwise, an operation with an empty service
+                // ID or check ID would deregister the whole node.
                 if (before.isPresent()) {
                     new CatalogChanges(tx).deregister(target);
                 }
@@ -155,7 +155,10 @@ final class TxnExecutor {
         stored.get().ifPresent(this::add);
     }
 
-    /** Returns the stored node by ID if one is given, and otherwise by name. */
+    /**
+     * Looks up a node in the catalog, by ID if {@code requested} has one and by name otherwise.
+     * Returns null if the node does not exist.
+     */
     private @Nullable Node stored(Node requested) {
         return requested.id().isEmpty()
                 ? CatalogTable.node(tx, requested.node())
@@ -246,8 +249,8 @@ final class TxnExecutor {
     }
 
     /**
-     * Applies a write and adds the pair to the results without its value, which the client already
-     * has.
+     * Applies a KV write and adds the written entry to the results. The entry's value is omitted,
+     * because the client already has it.
      */
     private void write(Txn.Kv op, Verb verb, String failureMessage) {
         if (!apply(op, verb)) {

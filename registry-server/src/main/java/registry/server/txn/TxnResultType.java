@@ -10,10 +10,16 @@ import registry.api.json.Json;
 import registry.server.state.Deterministic;
 import registry.server.state.ResultType;
 
-/** The encoding in which the result of a transaction is stored for retries. */
+/**
+ * The encoding of transaction results. A result is stored so that a retry of the transaction
+ * receives the same response.
+ */
 @Deterministic
 public final class TxnResultType implements ResultType<TxnResult> {
-    /** A {@link TxnResult} whose rows are a list, so that it can be decoded. */
+    /**
+     * The JSON form of a {@link TxnResult}. It holds the rows in a {@code List} instead of an
+     * {@code Iterable}, so that they can be decoded.
+     */
     private record Stored(
             @Nullable List<TxnResult.Row> results, @Nullable List<TxnResult.Failure> errors) {}
 

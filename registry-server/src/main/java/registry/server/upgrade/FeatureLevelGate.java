@@ -20,27 +20,28 @@ import registry.server.state.StateStore;
 /**
  * A proposer that keeps a command out of the Raft log until every server can apply it.
  *
- * <p>A command passes without any check if the state already requires its feature level. For the
- * first command of a higher level, the leader takes these steps:
+ * <p>If the state's feature level is already high enough for a command, the command is proposed
+ * without further checks. Otherwise, the leader takes these steps:
  *
  * <ol>
  *   <li>It blocks the addition of voters and learners.
- *   <li>It confirms that a quorum is responding. Without a quorum, the {@code Raise} command would
- *       stay in the log uncommitted. The missing servers could be downgraded in the meantime, and
- *       the command would be committed when they return.
- *   <li>It rejects the command unless every voter and learner supports the level. For an
- *       unreachable server, the recorded level is used.
- *   <li>It commits {@link FeatureLevelOp.Raise}, and only then proposes the command.
+ *   <li>It confirms that a quorum is responding. Without a quorum, the {@code Raise} command of
+ *       step 4 would stay in the log uncommitted. The missing servers could be downgraded in the
+ *       meantime, and {@code Raise} would still be committed when they return.
+ *   <li>It rejects the command unless every voter and learner supports the new level. For an
+ *       unreachable server, it uses the level that was last recorded for that server.
+ *   <li>It commits {@link FeatureLevelOp.Raise} to raise the state's feature level, and only then
+ *       proposes the command.
  * </ol>
  *
  * <p>A server may still be downgraded while it is unreachable, or after step 3. Such a server stops
- * when it reaches the {@code Raise} command. It never applies the new command, and its data remains
- * valid for the newer build.
+ * when it reaches the {@code Raise} command in the log. It never applies the new command, so it can
+ * be upgraded again with its existing data.
  *
  * @param log proposes the commands that pass the check
- * @param raiser proposes {@code Raise} outside the current request. The commands of a request are
- *     numbered for deduplication, and a retry that no longer needs {@code Raise} must produce the
- *     same numbers.
+ * @param raiser proposes {@code Raise} without counting it as part of the current request. The
+ *     commands of a request are numbered for deduplication. If {@code Raise} had a number, a retry
+ *     that no longer needs it would number the other commands differently.
  * @param declaredLevel returns the feature level that is declared for a command's type
  * @param supportedLevel the highest feature level that this build supports
  */
@@ -72,7 +73,8 @@ public record FeatureLevelGate(
     }
 
     private void raiseTo(int level) {
-        // This first check rejects most requests without taking the lock.
+        // Check once before blocking membership changes, so that most unsupported requests fail
+        // immediately. The check is repeated below.
         requireSupport(level);
         consensus.withoutNewMembers(() -> {
             if (store.current().featureLevel() < level) {

@@ -20,7 +20,10 @@ final class ServerLevelTable {
 
     private ServerLevelTable() {}
 
-    /** Returns the level of a connected server, or the recorded level of an unreachable one. */
+    /**
+     * Returns the feature level that a server supports. If the server is not connected, returns its
+     * recorded level, or the base level if none is recorded.
+     */
     static int levelOf(StateView state, Consensus.PeerLevel server) {
         Row recorded = state.get(LEVELS, server.raftId());
         return server.level().orElse(recorded == null ? FeatureLevels.BASE : recorded.level());

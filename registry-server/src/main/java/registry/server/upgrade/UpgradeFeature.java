@@ -52,7 +52,10 @@ public final class UpgradeFeature implements Feature {
                         }));
     }
 
-    /** Records the levels of the current members if they have changed. */
+    /**
+     * Stores the feature level of each voter and learner in the replicated state. Proposes nothing
+     * if the stored levels are up to date.
+     */
     static void recordLevels(State state, Consensus consensus, Proposer proposer) {
         List<Consensus.PeerLevel> servers = consensus.featureLevels();
         List<ServerLevelTable.Row> rows =

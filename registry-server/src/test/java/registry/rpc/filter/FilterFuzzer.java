@@ -42,7 +42,8 @@ public final class FilterFuzzer {
         }
         try {
             Pattern regex = BoundedRegex.compile(text);
-            // Each optional repetition of an operand adds an instruction that the estimate omits.
+            // The program may be several times larger than the estimate, because the estimate
+            // omits one instruction for each optional repetition.
             if (regex.programSize() > 4 * BoundedRegex.size(text) + 4) {
                 throw new AssertionError(
                         "the program has %d instructions, but the estimate is %d"

@@ -214,8 +214,9 @@ final class AclReplicatorTest {
     }
 
     /**
-     * An unreachable primary must not change any permissions. Consul, in this situation, grants all
-     * permissions to the first request with any secret.
+     * Permissions must not change while the primary datacenter is unreachable. Consul differs: in
+     * this situation, it grants all permissions to the first request, whatever secret that request
+     * uses.
      */
     @Test
     void resolvesTokensLocallyWhilePrimaryIsUnreachable() {

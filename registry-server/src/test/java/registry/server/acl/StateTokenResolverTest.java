@@ -24,7 +24,9 @@ final class StateTokenResolverTest {
     }
 
     /**
-     * This matches Consul, where an agent without a token has the anonymous token's permissions.
+     * The default policy determines whether an agent without a configured token may register
+     * services. This matches Consul, where such an agent has the permissions of the anonymous
+     * token.
      */
     @Test
     void agentMayRegisterServicesOnlyUnderDefaultAllow() {

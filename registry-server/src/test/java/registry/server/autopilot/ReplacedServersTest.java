@@ -203,8 +203,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * In a cluster of five voters, a dead voter must stay until it has a replacement, because it
-     * may return and be needed for a quorum.
+     * With five voters, the leader must not remove a dead voter until a replacement is available.
+     * The dead voter may return and be needed for a quorum.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
@@ -222,7 +222,10 @@ class ReplacedServersTest {
         assertThat(voters).hasSize(5).contains("c", "d", "e", "f");
     }
 
-    /** A server that is briefly down is not removed, even though newer voters exist. */
+    /**
+     * A voter that is down for only 30 seconds must not be removed, even if two new voters have
+     * joined the cluster.
+     */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
     void rebootedServerRemainsVoter(int stabilizationTime) {

@@ -160,8 +160,8 @@ class VoterChangePlannerTest {
     }
 
     /**
-     * An unresponsive voter may return shortly, so a learner must not be promoted to replace it
-     * yet.
+     * A voter that has only just stopped responding may be rebooting. The promotion of a learner
+     * must wait until it is clear whether the learner should replace that voter.
      */
     @Test
     void delaysPromotionWhileVoterIsRecentlyUnresponsive() {
@@ -264,7 +264,10 @@ class VoterChangePlannerTest {
                 .isEmpty();
     }
 
-    /** Any gossip member can claim that another member has left. */
+    /**
+     * Gossip alone must not cause the removal of a voter that still responds, because any gossip
+     * member can falsely report that another member has left.
+     */
     @Test
     void keepsResponsiveVoterThatGossipReportsAsLeft() {
         for (State state : List.of(State.LEAVING, State.LEFT)) {

@@ -202,7 +202,8 @@ class CatalogEndpointTest {
             putCheck("other", serviceId, "passing", "");
             assertThat(passingIndex()).isEqualTo(test.consensus.index());
 
-            // Maintenance ends with the removal of a critical check.
+            // Removing a critical check also makes the instance passing. This happens when
+            // maintenance mode ends.
             putCheck("other", serviceId, "critical", "");
             test.deregister("{\"Node\":\"n\",\"CheckID\":\"other\"}");
             assertThat(passingIndex()).isEqualTo(test.consensus.index());

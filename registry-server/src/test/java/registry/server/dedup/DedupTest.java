@@ -85,8 +85,8 @@ class DedupTest {
     }
 
     /**
-     * The number of pending writes per client is limited, because every server stores the result of
-     * each pending write.
+     * A client may have only a limited number of pending writes, because every server must store
+     * their results in case the client retries.
      */
     @Test
     void rejectsWriteBeyondWindow() {
@@ -95,7 +95,10 @@ class DedupTest {
                 .hasMessageContaining("at most 1024 pending writes");
     }
 
-    /** A server that catches up from a snapshot must deduplicate like one that applied the log. */
+    /**
+     * Snapshots must include the stored results, so that a server that has loaded a snapshot still
+     * recognizes duplicate commands.
+     */
     @Test
     void storedResultsSurviveSnapshot() throws Exception {
         apply(id(1, 1), 0, new Add("a"));

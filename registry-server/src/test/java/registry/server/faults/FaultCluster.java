@@ -69,7 +69,7 @@ final class FaultCluster implements AutoCloseable {
             this.dir = base.resolve(name + "-0");
         }
 
-        /** Returns the running incarnation, or null if the server is down. */
+        /** Returns the currently running instance of this server, or null if the server is down. */
         @Nullable ServerIncarnation incarnation() {
             return incarnation;
         }
@@ -171,7 +171,7 @@ final class FaultCluster implements AutoCloseable {
         }
     }
 
-    /** Returns the incarnations of the running servers. */
+    /** Returns the current instance of each server that is running. */
     List<ServerIncarnation> alive() {
         List<ServerIncarnation> alive = new ArrayList<>();
         for (Node node : nodes) {

@@ -28,7 +28,10 @@ final class FaultRun {
 
     private FaultRun() {}
 
-    /** Runs the test and returns the invariant violations, or an empty list if it passes. */
+    /**
+     * Starts a cluster and injects faults for the given duration. Returns a description of each
+     * invariant violation, or an empty list if there were none.
+     */
     static List<String> run(Path base, int servers, long seed, Duration duration) {
         System.out.println("seed " + seed + ", " + servers + " servers");
         Random random = new Random(seed);

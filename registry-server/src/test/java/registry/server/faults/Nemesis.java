@@ -148,8 +148,8 @@ final class Nemesis {
     }
 
     /**
-     * Cuts the links of a random server in one direction. This affects either one of its peers or
-     * all of them.
+     * Creates a one-way partition. Blocks either the incoming or the outgoing traffic of a random
+     * server, on one of its links or on all of them.
      */
     private void oneWay() {
         Node one = anyNode();
@@ -174,8 +174,9 @@ final class Nemesis {
     }
 
     /**
-     * Cuts the power of a server that has just voted, if {@code POWER_CUT_AT_A_VOTE} is pending.
-     * The vote is already in transit and is still delivered.
+     * Handles a vote that a server has just granted. If the {@code POWER_CUT_AT_A_VOTE} fault is
+     * waiting for a vote, simulates a power failure on that server. The vote has already left the
+     * server at this point.
      */
     private void voted(String voter) {
         if (armed.compareAndSet(true, false)) {

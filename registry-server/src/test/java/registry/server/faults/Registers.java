@@ -250,7 +250,11 @@ final class Registers implements AutoCloseable {
         }
     }
 
-    /** Places an operation in the log order. Returns empty for a write that was never applied. */
+    /**
+     * Returns an operation together with its position in the log order, or empty if it is a write
+     * that was never applied. Records a violation if the operation's result contradicts the applied
+     * writes.
+     */
     private Optional<Step> step(String key, Call call) {
         AppliedWrites.Applied applied = cluster.applied.of(call.value());
         if (!call.writes()) {

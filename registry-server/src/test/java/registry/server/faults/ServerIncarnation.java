@@ -123,7 +123,10 @@ final class ServerIncarnation implements AutoCloseable {
         return consensus.isReadyLeader();
     }
 
-    /** Returns whether this server's own Raft configuration has a voter at its address. */
+    /**
+     * Returns whether this server is a voter according to its own copy of the Raft configuration.
+     * The server is identified by its address.
+     */
     boolean isVoter() {
         return consensus.peers().stream()
                 .anyMatch(peer -> peer.voter() && peer.address().equals(address));

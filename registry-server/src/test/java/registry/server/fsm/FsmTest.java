@@ -123,7 +123,7 @@ class FsmTest {
     @Test
     void malformedJsonReturnsInternalErrorWithoutHalting() {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
-        command[command.length - 1] = 'x'; // This overwrites the closing brace.
+        command[command.length - 1] = 'x'; // Overwrite the closing brace of the JSON.
         assertThat(fsm.apply(1, command))
                 .isInstanceOfSatisfying(
                         ApiException.class,
@@ -239,7 +239,8 @@ class FsmTest {
 
     @Test
     void rowAboveFeatureLevelOfStateStopsTheServer() {
-        // Every row needs at least the base level, so any write exceeds the level of this state.
+        // Set the state's feature level below the base level. Every row needs at least the base
+        // level, so any write now needs a higher level than the state has.
         store.replace(State.empty().withFeatureLevel(FeatureLevels.BASE - 1));
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
 

@@ -196,7 +196,8 @@ class GoldenEncodingTest {
     }
 
     /**
-     * Returns the objects in a sample that encode records, as opposed to maps or free-form JSON.
+     * Returns the JSON objects within a sample that represent Java records. Empty objects, maps and
+     * free-form JSON are excluded.
      */
     private static List<ObjectNode> records(JsonNode json) {
         List<ObjectNode> records = new ArrayList<>();

@@ -18,22 +18,30 @@ import registry.api.json.SinceLevel;
 import registry.server.state.FeatureLevels;
 
 /**
- * Deterministic instances of a record type that together cover its whole encoding.
+ * A generator of deterministic sample instances of a record type. Together, the samples cover every
+ * component and enum constant of the type.
  *
- * <p>A component's value depends on its position in its record and not on its name. Two components
- * that swap names therefore change the encoding, and an appended component changes no other value.
+ * <p>The value of a component depends on its position in the record and not on its name. Swapping
+ * the names of two components therefore changes the encoded samples. Appending a component does not
+ * change the values of the existing ones.
  */
 final class SampleValues {
-    /** The only key of every populated map. */
+    /** The key of the single entry in each non-empty sample map. */
     static final String MAP_KEY = "key";
 
     /** The highest feature level whose components and constants are included. */
     private final int featureLevel;
 
-    /** The number that selects which constant of each enum this sample uses. */
+    /**
+     * The position of the constant that this sample uses for each enum. It wraps around for enums
+     * with fewer constants.
+     */
     private final int variant;
 
-    /** The number of constants of the largest enum that this sample contains. */
+    /**
+     * The number of samples needed to cover every enum constant. This is the size of the largest
+     * enum encountered so far.
+     */
     private int variantCount = 1;
 
     private SampleValues(int featureLevel, int variant) {
@@ -63,8 +71,8 @@ final class SampleValues {
             throw new IllegalArgumentException("add a sample value for " + type.getName());
         }
         Object[] values = new Object[components.length];
-        // Number only the fields that this feature level includes. Adding a field at a higher
-        // level then does not change the samples of lower levels.
+        // Assign seed values only to the fields that exist at this feature level. This way, adding
+        // a field at a higher level does not change the samples of lower levels.
         int number = 0;
         for (int i = 0; i < values.length; i++) {
             SinceLevel since = components[i].getAnnotation(SinceLevel.class);

@@ -154,7 +154,8 @@ class MemoryAdmissionControlTest {
                 "\"n1\": delete data, or set REGISTRY_HEAP=128m on that server");
         limit.propose(service("web2", "passing", ""));
         limit.propose(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"));
-        // A client that has already used the allowance can still replace and lock its keys.
+        // There is no room for another large key, but a client can still delete and rewrite the
+        // existing one, and can still acquire locks.
         for (int i = 0; i < 10; i++) {
             limit.propose(write(KvWrite.Verb.DELETE, "new", 0));
             limit.propose(set("new", 700_000));

@@ -134,8 +134,9 @@ class SerfHealthReconcilerTest {
     }
 
     /**
-     * A server that was partitioned considers all other members failed. After it becomes the
-     * leader, it must probe a member before acting on that record.
+     * A server that was partitioned may still list the other members as failed or left. If it
+     * becomes the leader, it must probe such a member before it changes the member's entry in the
+     * catalog.
      */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})

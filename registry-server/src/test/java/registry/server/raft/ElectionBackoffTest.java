@@ -73,8 +73,8 @@ class ElectionBackoffTest {
     }
 
     /**
-     * The quorum check must be postponed, because JRaft would otherwise make a leader step down
-     * after half a second without a quorum.
+     * JRaft's quorum check makes a leader step down after half a second without a quorum. The timer
+     * must postpone this check until the registered condition is true.
      */
     @Test
     void postponesQuorumCheckUntilConditionHolds() throws Exception {

@@ -171,8 +171,8 @@ class JraftNodeTest {
     }
 
     /**
-     * The Raft ID must survive a power failure from the first start, because other servers may
-     * already have named it in a bootstrap vote.
+     * The Raft ID must be durable as soon as it is generated, because other servers may include it
+     * in their bootstrap votes from then on.
      */
     @Test
     void persistsRaftIdOnFirstStart() throws IOException {
@@ -233,8 +233,9 @@ class JraftNodeTest {
     }
 
     /**
-     * Without the early snapshot, a restart after a crash would replay a log many times the size of
-     * the state.
+     * An idle server with a small state must take a snapshot before the log reaches the usual
+     * threshold. Otherwise, a restart after a crash would replay a log that is many times larger
+     * than the state.
      */
     @Test
     void snapshotsSmallStateWhenIdle() throws IOException {

@@ -197,8 +197,8 @@ public final class LocalConsensus implements Consensus {
     }
 
     /**
-     * Sets an action that {@link #withoutNewMembers} runs first, to simulate a membership change
-     * that was still in progress.
+     * Simulates a membership change that is still in progress. {@link #withoutNewMembers} runs
+     * {@code change} before it runs its own action.
      */
     public void setRunningMembershipChange(Runnable change) {
         membershipChange = change;

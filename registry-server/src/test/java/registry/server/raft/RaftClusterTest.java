@@ -356,9 +356,9 @@ class RaftClusterTest {
     }
 
     /**
-     * Heartbeats must not wait for the disk. The leader must not step down when a follower's write
-     * takes three election timeouts. It would step down if the requests on a connection were
-     * handled sequentially.
+     * Heartbeats must not wait for disk writes. In this test, one write on each follower takes more
+     * than three election timeouts. If a follower handled the requests on a connection
+     * sequentially, its heartbeat responses would be delayed and the leader would step down.
      */
     @Test
     void slowFollowerDisksDoNotCauseElection() throws IOException {
@@ -449,9 +449,9 @@ class RaftClusterTest {
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
             }
-            // A ready leader has applied all entries of earlier terms. If its state lacks a
-            // number, the earlier proposal can no longer be committed, so proposing the number
-            // again cannot create a duplicate.
+            // Retry only the numbers that the current leader has not applied. This cannot create
+            // duplicates: a ready leader has applied all committed entries of earlier terms, and
+            // the other entries of those terms can no longer be committed.
             target = leader();
             long[] written = target.stateMachine.numbers();
             missing =

@@ -136,8 +136,9 @@ class BlockingQueriesTest {
     }
 
     /**
-     * Clients are identified by agent and address, so one address counts as several clients if it
-     * uses several agents.
+     * Expensive reads must not occupy all carrier threads, even if they come from several clients.
+     * One IP address can count as several clients, because a client is identified by its address
+     * and the agent that it uses.
      */
     @Test
     void expensiveReadsOfSeveralClientsLeaveCarriersToOthers() {

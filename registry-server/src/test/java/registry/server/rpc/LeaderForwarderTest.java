@@ -116,8 +116,8 @@ class LeaderForwarderTest {
     }
 
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
-        // The test server reports a fixed address, so return the address that the transport is
-        // bound to.
+        // The forwarder is given a placeholder address. Callers need the real one, so return the
+        // address that the transport listens on.
         transport.serve(
                 closeAfterTest(
                                 new LeaderForwarder(

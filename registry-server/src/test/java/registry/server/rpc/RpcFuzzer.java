@@ -28,8 +28,9 @@ import registry.server.fsm.LogProposer;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Fuzzes the RPC messages of port 8300. A request that can be decoded is sent to a server, which
- * must not fail with an internal error. The server starts each input with the same state.
+ * Fuzzes the RPC messages of port 8300. If the input can be decoded as a request, it is sent to a
+ * server, which must not fail with an internal error. The server's state is reset after each
+ * successful write, so that inputs do not affect each other.
  */
 public final class RpcFuzzer {
     private static final String REGISTRATION =

@@ -120,7 +120,10 @@ class SessionEndpointTest {
         assertThat(kv(Verb.LOCK, "k", b)).isTrue();
     }
 
-    /** Starts a write while commits are stalled, and returns when it has been proposed. */
+    /**
+     * Starts a write in the background and waits until it has been proposed. The caller must stall
+     * commits first.
+     */
     private <T> CompletableFuture<T> propose(Supplier<T> write) {
         int before = test.consensus.uncommitted();
         CompletableFuture<T> result =

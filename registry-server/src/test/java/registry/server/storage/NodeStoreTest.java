@@ -316,8 +316,9 @@ class NodeStoreTest {
     }
 
     /**
-     * Damages the second WAL block or a record length in the last block. RocksDB mistakes both
-     * kinds of damage for a torn tail.
+     * Damages a WAL file. Depending on {@code damageType}, this corrupts either the second block or
+     * the length of a record in the last block. RocksDB mistakes either kind of damage for an
+     * incomplete write at the end of the file.
      */
     private static void damage(byte[] bytes, String damageType) {
         int block = 32 * 1024;

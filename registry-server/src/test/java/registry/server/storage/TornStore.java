@@ -192,8 +192,9 @@ public final class TornStore extends NodeStore {
     }
 
     /**
-     * Copies the completed snapshots, which were synced before they were renamed. Starts over if
-     * one is pruned concurrently.
+     * Copies the completed snapshot files. They would survive a power failure, because each is
+     * synced before it gets its final name. Starts over if the server deletes a snapshot during the
+     * copy.
      */
     private static void copySnapshots(Path from, Path to) throws IOException {
         Files.createDirectories(to);

@@ -21,8 +21,9 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A feature above the base level, with a table, a command and two routes. {@code FeatureLevelIT}
- * compiles it into a second distribution to simulate the next release.
+ * A test feature that needs more than the base feature level. It has a table, a command and two
+ * routes. {@code FeatureLevelIT} compiles it into a copy of the distribution to simulate a future
+ * release.
  */
 public final class TrialFeature implements Feature {
     static final int LEVEL = 2;

@@ -79,7 +79,8 @@ final class AuthenticatingServerSocket extends ServerSocket {
         admitted.add(Optional.empty());
         try {
             acceptor.join(
-                    CLOSE_TIMEOUT); // The port is released only after the acceptor has returned.
+                    CLOSE_TIMEOUT); // The port stays bound until the acceptor thread has left
+                                    // accept().
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

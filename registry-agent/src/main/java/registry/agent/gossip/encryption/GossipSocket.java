@@ -90,8 +90,8 @@ final class GossipSocket extends Socket {
         if (isClosed()) {
             sockets.encrypted.remove(this);
         }
-        // Check the key after registering the socket, so that a concurrent key removal cannot be
-        // missed.
+        // Removing a key closes only the sockets that are in sockets.encrypted. Check the key
+        // after adding this socket to that set, in case the key was removed during the handshake.
         if (!sockets.keyring().contains(key)) {
             throw new HandshakeRejectedException("the gossip key was removed during the handshake");
         }

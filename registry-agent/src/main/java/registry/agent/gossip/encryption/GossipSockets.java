@@ -116,8 +116,8 @@ public final class GossipSockets extends DefaultSocketFactory {
     }
 
     /**
-     * Logs a handshake that this node or the peer rejected, rate-limited for each host. Ignores
-     * other I/O errors.
+     * Logs a warning if the error means that this node or the peer rejected the handshake. Other
+     * I/O errors are not logged. The warnings are rate-limited for each peer address.
      */
     void logRejection(String event, @Nullable InetAddress peer, IOException error) {
         if (error instanceof HandshakeRejectedException

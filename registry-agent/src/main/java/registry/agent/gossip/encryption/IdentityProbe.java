@@ -20,17 +20,20 @@ import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView.ProbeResult;
 
 /**
- * A request on the gossip port that checks whether a particular node is running at an address.
+ * A request that checks whether a particular node is running at an address. It is sent to the
+ * gossip port.
  *
  * <p>A probe does not change the member table of the sender or of the receiver. A server that was
- * restored from a production snapshot can therefore probe production nodes without joining them.
+ * restored from a production snapshot can therefore probe production nodes without joining their
+ * cluster.
  *
- * <p>In an indirect probe, the receiver probes the node on the sender's behalf and returns the
- * result.
+ * <p>In a direct probe, the receiver compares the expected identity with its own. In an indirect
+ * probe, the receiver probes the expected node on the sender's behalf and returns the result.
  *
- * <p>If the sender encrypts gossip, it first performs the gossip handshake. The request consists of
- * the magic bytes "RGID", the node ID, the datacenter, the cluster ID and the indirect flag. The
- * response consists of "RGID" and the name of the {@link ProbeResult}.
+ * <p>If the sender encrypts gossip, it performs the gossip handshake before it sends the request.
+ * The request consists of the magic bytes "RGID", the node ID, the datacenter, the cluster ID, and
+ * a flag that marks an indirect probe. The response consists of "RGID" and the name of the {@link
+ * ProbeResult}.
  */
 public final class IdentityProbe {
     private static final byte[] MAGIC = "RGID".getBytes(StandardCharsets.US_ASCII);

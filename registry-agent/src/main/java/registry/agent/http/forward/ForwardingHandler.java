@@ -40,8 +40,8 @@ final class ForwardingHandler {
     private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
     /**
-     * The timeout for repeating an interrupted read. It is short because the client has probably
-     * disconnected.
+     * The timeout for the final read that is sent after a read has been interrupted. It is short,
+     * because an interrupt usually means that the client has disconnected.
      */
     private static final Duration FINAL_READ_TIMEOUT = Duration.ofSeconds(1);
 
@@ -57,8 +57,8 @@ final class ForwardingHandler {
     }
 
     /**
-     * Adds a pass-through route for each public server endpoint that has no handler of its own on
-     * the agent.
+     * Adds an HTTP route for each public server endpoint. These routes only forward the request to
+     * the servers. Endpoints for which the agent has its own handler are skipped.
      */
     void addPassThroughRoutes(RouteTable.Builder table, List<RpcRoute> routes) {
         for (RpcRoute route : routes) {
@@ -144,9 +144,8 @@ final class ForwardingHandler {
             }
 
             /**
-             * Serves a non-blocking read directly from the local server's state, if possible.
-             * Unlike the blocking path, this method does not wait to detect a concurrent leader
-             * change.
+             * Serves a read from the state of the server in this process, without blocking. Returns
+             * null if that is not possible, for example on a client agent or for a blocking query.
              */
             @Override
             public @Nullable ApiResponse tryHandle(ApiRequest request) {
@@ -204,7 +203,8 @@ final class ForwardingHandler {
         if (cached != null && !isTooOld(cached, maxStale)) {
             return toHttpResponse(read, cached, true);
         }
-        // If an entry was found, a blocking query has already waited on it, so do not wait again.
+        // If the cache had a response, that response was too old. A blocking query has then
+        // already waited in the cache, so it must not wait again on the server.
         ServerRequest request =
                 cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
         ApiResponse response = read(request, maxStale);
@@ -254,8 +254,9 @@ final class ForwardingHandler {
         try {
             response = serverClient.call(request);
         } catch (InterruptedException e) {
-            // The client may have only half-closed its connection, so fetch the current state and
-            // respond anyway.
+            // The interrupt means that the client has closed the connection. A client that closed
+            // only its sending side still expects a response, so repeat the read without waiting
+            // for a change.
             response =
                     serverClient.call(
                             request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);

@@ -27,7 +27,10 @@ import registry.common.limit.FairScheduler;
  * FairScheduler}.
  */
 final class FairEndPoint extends SocketChannelEndPoint {
-    /** The time for which a connection may keep reading before it has to be selected again. */
+    /**
+     * The maximum length of a turn. After this time, the connection stops reading until the
+     * selector selects it again.
+     */
     private static final long MAX_TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final Object client;
@@ -63,7 +66,10 @@ final class FairEndPoint extends SocketChannelEndPoint {
                 : (FairEndPoint) endPoint;
     }
 
-    /** Queues the connection's task instead of returning it to the selector. */
+    /**
+     * Queues the task that handles the connection's I/O, so that the task runs when it is this
+     * client's turn. Always returns null, so that Jetty does not run the task itself.
+     */
     @Override
     public @Nullable Runnable onSelected() {
         Runnable task = super.onSelected();
@@ -73,10 +79,11 @@ final class FairEndPoint extends SocketChannelEndPoint {
         turnStarted = false;
         Thread lastReader = reader;
         if (Invocable.getInvocationType(task) == Invocable.InvocationType.BLOCKING) {
-            // A TLS handshake is an example of a blocking task.
+            // A task that may block, such as a TLS handshake, must run on a virtual thread.
             FairScheduler.REQUESTS.execute(client, virtualThreads, task);
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
-            // The task only wakes the thread that is reading the request body.
+            // A virtual thread is waiting for more of the request body, and the task only wakes
+            // that thread. Schedule the wakeup as a turn of that thread.
             FairScheduler.REQUESTS.resume(
                     client, lastReader, () -> Invocable.invokeNonBlocking(task));
         } else {
@@ -94,8 +101,9 @@ final class FairEndPoint extends SocketChannelEndPoint {
     }
 
     /**
-     * Reads from the socket. Once the connection has used up its turn, returns 0 as if no input
-     * were available, so that Jetty yields to the selector.
+     * Reads from the socket. If the connection's turn has ended, this method returns 0 as if no
+     * input were available. Jetty then stops reading and waits for the selector, which lets other
+     * connections run.
      */
     @Override
     public int fill(ByteBuffer buffer) throws IOException {

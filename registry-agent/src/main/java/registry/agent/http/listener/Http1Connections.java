@@ -117,8 +117,10 @@ final class Http1Connections extends HttpConnectionFactory {
     }
 
     /**
-     * Returns whether the connection is idle between requests and therefore exempt from the idle
-     * timeout. A connection with a partial request or with a shortened timeout is not exempt.
+     * Returns whether the connection is waiting for its next request and should stay open when the
+     * idle timeout expires. Returns false if part of a request has already arrived. Also returns
+     * false if the connection's timeout has been changed, as the connection limiter does for excess
+     * connections.
      */
     private boolean isBetweenRequests(HttpConnection connection) {
         return connection.getParser().isIdle()
@@ -142,7 +144,10 @@ final class Http1Connections extends HttpConnectionFactory {
                 : new Host(new HostPort("localhost" + value));
     }
 
-    /** A single-valued {@code Host} field, which avoids Jetty's list parsing on every request. */
+    /**
+     * A {@code Host} header field that reports its value as a single item. By default, Jetty would
+     * parse the value as a comma-separated list on every request.
+     */
     private static final class Host extends HostPortHttpField {
         Host(HostPort address) {
             super(address);

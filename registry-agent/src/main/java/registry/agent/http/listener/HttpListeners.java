@@ -75,7 +75,8 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * Binds all configured addresses. Port 0 selects a free port.
+     * Binds all configured TCP addresses. Port 0 selects a free port. The path of a Unix socket is
+     * only checked here; the socket is bound when the Jetty server starts.
      *
      * @throws IOException if an address is in use or cannot be bound
      */
@@ -109,7 +110,8 @@ public final class HttpListeners implements AutoCloseable {
         certificates = loaded;
         var http = new Http1Connections(http());
         var http2 = http2();
-        // Without arguments, ALPN offers the connector's protocols under their standard names.
+        // No protocols are listed here. ALPN therefore offers all protocols of the connector,
+        // under their standard names.
         var alpn = new ALPNServerConnectionFactory();
         alpn.setDefaultProtocol(http.getProtocol());
         for (String address : https.addresses()) {
@@ -136,15 +138,16 @@ public final class HttpListeners implements AutoCloseable {
 
     private HTTP2ServerConnectionFactory http2() {
         HttpConfiguration configuration = http();
-        // Use a lower limit, because the HTTP/2 parser does not charge large headers to the
-        // client's quota.
+        // Use a lower header size limit than for HTTP/1.1. Large HTTP/1.1 headers count toward the
+        // client's memory quota, but the HTTP/2 parser does not enforce that quota.
         configuration.setRequestHeaderSize(
                 Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEADER_BYTES));
         configuration.addCustomizer(new HostHeaderCustomizer());
         var http2 = new HTTP2ServerConnectionFactory(configuration);
         http2.setMaxConcurrentStreams(MAX_STREAMS);
-        // Each canceled stream counts toward this rate limit. A client can cancel all of its
-        // queries at once, but a sustained flood closes the connection.
+        // Jetty closes a connection that exceeds this number of events per second, and canceling a
+        // stream counts as an event. The limit is high enough for a client to cancel all of its
+        // queries at once.
         http2.setRateControlFactory(new WindowRateControl.Factory(4 * MAX_STREAMS));
         http2.setStreamIdleTimeout(IDLE_TIMEOUT_MILLIS);
         return http2;
@@ -193,7 +196,7 @@ public final class HttpListeners implements AutoCloseable {
         return http;
     }
 
-    /** Returns the port of the first plain HTTP listener, or -1 if there is none. */
+    /** Returns the port of the first TCP listener for plain HTTP, or -1 if there is none. */
     public int port() {
         return plain.isEmpty() ? -1 : plain.getFirst().getLocalPort();
     }
@@ -222,9 +225,12 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * A connector that uses TCP keepalive to detect dead peers. After a response has been written,
-     * the connection normally resumes reading on the same thread. If a pipelined request is already
-     * buffered, it is queued for fair scheduling instead.
+     * A connector that schedules its connections fairly and uses TCP keepalive to detect dead
+     * peers.
+     *
+     * <p>After a response has been written, the connection normally resumes reading on the same
+     * thread. If a pipelined request is already buffered, the connection is queued instead, so that
+     * other clients are served first.
      */
     private static final class TcpConnector extends ServerConnector {
         private final @Nullable Executor inlineExecutor;

@@ -14,8 +14,8 @@ import registry.common.limit.ClientQuota;
  */
 final class RequestHeaderParser extends HttpParser {
     /**
-     * The header size that needs no quota. Larger headers are rare and usually contain single
-     * sign-on cookies.
+     * The size up to which a request's headers do not count toward the client's quota. Larger
+     * headers are rare and usually contain single sign-on cookies.
      */
     private static final int UNMETERED_HEADER_BYTES = 16 << 10;
 

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  * ready connections gets as many turns as a client with one. Thread-safe.
  */
 final class RoundRobinQueue {
-    /** The time for which tasks run before the selector polls for newly ready connections. */
+    /**
+     * How long the queue keeps running tasks before it lets the selector poll for newly ready
+     * connections.
+     */
     private static final long POLL_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final Executor selector;
@@ -30,7 +33,8 @@ final class RoundRobinQueue {
     /**
      * Creates an empty queue.
      *
-     * @param selector runs a task on the selector's thread, between two polls
+     * @param selector an executor that runs tasks on the selector's thread when the selector is not
+     *     polling
      */
     RoundRobinQueue(Executor selector) {
         this.selector = selector;

@@ -30,8 +30,9 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     @Override
     public void handshakeSucceeded(Event event) {
         EndPoint endPoint = event.getEndPoint();
-        // Clear only the handshake timeout. The connection limiter sets its own timeout on an
-        // excess connection, and that one must be kept.
+        // Clear the idle timeout only if it is still the handshake timeout. If the client has too
+        // many connections, the connection limiter has set a different timeout, which must stay in
+        // effect.
         if (endPoint.getIdleTimeout() == timeoutMillis) {
             endPoint.setIdleTimeout(0);
         }

@@ -76,8 +76,9 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     }
 
     static CheckDefinition definition(RequestBodyDecoder body) {
-        // Ignore these fields, so that a check returned by /v1/agent/checks can be registered
-        // again. Clients older than Consul 1.7 also send Output.
+        // The checks that /v1/agent/checks returns contain Since and Output. Ignore both fields,
+        // so that a client can register such a check again unchanged. Clients older than Consul
+        // 1.7 also send Output.
         body.ignore("Since", "Output");
         return body.record(CheckDefinition.class);
     }

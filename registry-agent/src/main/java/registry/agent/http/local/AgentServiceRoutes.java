@@ -159,8 +159,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         if (connect != null
                 && (connect.hasNonNull("SidecarService")
                         || connect.hasNonNull("sidecar_service"))) {
-            // Reject even an empty sidecar definition, which would register a second, unreachable
-            // service.
+            // Reject the sidecar definition even if it is empty. In Consul, an empty definition
+            // also registers a second service for the proxy. That service would be unreachable
+            // here, because there is no service mesh.
             throw ApiException.badRequest(
                     "Request decode failed: Connect.SidecarService is not supported, because there is no service mesh");
         }

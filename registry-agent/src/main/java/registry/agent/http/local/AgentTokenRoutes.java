@@ -38,7 +38,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
-        // This call fails if ACLs are disabled.
+        // Reject the request if ACLs are disabled. The query fails in that case, and its result is
+        // not needed.
         query(AclEndpoint.GRANT);
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {
@@ -57,8 +58,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     /**
-     * Returns the ACL denials recorded by the leader and by this agent. The list also includes
-     * requests that were allowed, but would be denied under a default policy of deny.
+     * Returns the ACL denials that the leader and this agent have recorded. The list also includes
+     * requests that were allowed only because the default policy is {@code allow}.
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Denial>();

@@ -161,8 +161,8 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     }
 
     /**
-     * Returns the index of an event list: the XOR of the two halves of the last event's ID. It is
-     * not monotonic.
+     * Returns the index of an event list: the XOR of the two halves of the last event's ID, or 1 if
+     * the list is empty. The index is not monotonic.
      */
     private static String index(List<UserEvent> events) {
         if (events.isEmpty()) {

@@ -65,8 +65,9 @@ final class HostInfo {
     }
 
     private static Map<String, Object> memory() {
-        // Strip the "Mem" prefix and underscores (MemTotal, Committed_AS), so that the keys match
-        // Consul's names except for case.
+        // Remove the "Mem" prefix and all underscores, so that the keys match Consul's field names
+        // except for case. For example, MemTotal becomes Total, and Committed_AS becomes
+        // CommittedAS.
         Map<String, String> info = parsePairs(read("meminfo").replaceAll("(?m)^Mem|_", ""));
         var memory = new LinkedHashMap<String, Object>();
         for (String name : MEMORY_FIELDS.split(" ")) {

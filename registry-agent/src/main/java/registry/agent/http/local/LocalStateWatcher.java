@@ -6,7 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 
-/** Support for blocking queries on the agent's local state. */
+/** A helper for blocking queries that wait for a change on this agent instead of on a server. */
 final class LocalStateWatcher {
     private LocalStateWatcher() {}
 

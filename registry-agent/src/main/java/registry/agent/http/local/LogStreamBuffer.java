@@ -64,7 +64,10 @@ final class LogStreamBuffer {
         return out.toByteArray();
     }
 
-    /** Formats the warning about dropped lines like a regular log line. */
+    /**
+     * Returns the warning that reports how many lines were dropped. The warning has the same format
+     * as the other lines in the stream.
+     */
     private byte[] droppedWarning(long count) {
         String format =
                 json

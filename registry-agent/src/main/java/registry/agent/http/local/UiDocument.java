@@ -20,7 +20,8 @@ import registry.common.util.Sha256;
  * browser loads it with one request.
  *
  * <p>Each JavaScript module becomes a function that runs once and returns the module's exports.
- * Modules must not import each other in a cycle, and can use only these statements:
+ * Modules must not import each other in a cycle. Only these forms of import and export are
+ * supported:
  *
  * <ul>
  *   <li>{@code import {a, b} from './relative/path.js';}

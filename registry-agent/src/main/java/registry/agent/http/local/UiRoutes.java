@@ -46,7 +46,8 @@ final class UiRoutes {
     ApiResponse serve(ApiRequest request) {
         String rest = request.rest();
         if (!rest.isEmpty()) {
-            // Consul's URLs have the form /ui/DATACENTER/services/web.
+            // Redirect a URL of Consul's UI, such as /ui/DATACENTER/services/web, to the same page
+            // in this UI, such as /ui/#/services/web.
             String up = "../".repeat((int) rest.chars().filter(c -> c == '/').count());
             String page = PercentEncoding.path(rest.substring(rest.indexOf('/') + 1));
             return ApiResponse.empty(302).with("Location", "./" + up + "#/" + page);

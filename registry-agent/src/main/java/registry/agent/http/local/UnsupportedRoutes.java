@@ -13,7 +13,8 @@ import registry.rpc.acl.Resource;
 
 /**
  * Stub endpoints for Consul features that clients call but that are not supported: the service
- * mesh, configuration entries and profiling. The responses are modeled on Consul 1.9.8.
+ * mesh, configuration entries, cluster peering and profiling. The responses are modeled on Consul
+ * 1.9.8.
  */
 record UnsupportedRoutes(boolean debug) {
     private static final String ACL_DISABLED = "ACL support disabled";

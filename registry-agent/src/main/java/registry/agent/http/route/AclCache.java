@@ -46,8 +46,8 @@ import registry.server.acl.AclEndpoint;
  */
 public final class AclCache {
     /**
-     * The wait time of a refresh query. A change of the default policy does not wake the query, so
-     * it is detected only after this time.
+     * The wait time of the blocking query that refreshes a token. A change to the default ACL
+     * policy does not wake this query, so the agent can take this long to notice such a change.
      */
     private static final Duration REFRESH_WAIT_TIME = Duration.ofSeconds(30);
 
@@ -58,8 +58,8 @@ public final class AclCache {
     private static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     /**
-     * The cache capacity. Each token takes about 16 KB for its secret, its rules and a blocking
-     * query.
+     * The maximum number of cached tokens. Each token uses about 16 KB of memory for its secret,
+     * its rules and the blocking query that refreshes it.
      */
     private static final int MAX_TOKENS = 2048;
 
@@ -79,8 +79,9 @@ public final class AclCache {
     private final Authorizer recovery;
 
     /**
-     * Whether the local configuration determines if ACLs are enabled. If false, the agent learns
-     * that from the servers.
+     * Whether this agent's own configuration decides if ACLs are enabled. This is true on a server,
+     * and on a client agent whose configuration enables ACLs. Any other agent gets the setting from
+     * the servers.
      */
     private final boolean configuredLocally;
 
@@ -132,7 +133,8 @@ public final class AclCache {
     }
 
     /**
-     * Resolves the anonymous token in a loop. Any successful response means that ACLs are enabled.
+     * Tracks whether the servers have ACLs enabled, by repeatedly asking them to resolve the
+     * anonymous token. The request succeeds only if ACLs are enabled.
      */
     private void trackAclStatus() {
         long index = 0;
@@ -262,7 +264,8 @@ public final class AclCache {
             }
             return cached && authorizer(secret).allows(permission);
         } catch (ApiException | RejectedExecutionException e) {
-            // The token was deleted, the down policy denies it, or the agent is stopping.
+            // Deny the permission. The token was deleted or has expired, the servers are
+            // unreachable and the down policy is "deny", or the agent is shutting down.
             return false;
         }
     }
@@ -271,7 +274,8 @@ public final class AclCache {
         try {
             load(secret);
         } catch (ApiException e) {
-            // The permission stays denied, and the next call of allows() tries again.
+            // The token could not be loaded, so the permission stays denied. The next call to
+            // allows() tries to load the token again.
             return;
         }
         onResolved.run();
@@ -380,14 +384,15 @@ public final class AclCache {
                             return;
                         }
                         firstResolution.complete(true);
-                        // Reset the index, because restarted servers may have a different default
-                        // policy.
+                        // Reset the index, so that the next query returns immediately. The servers
+                        // may have been restarted with a different default policy, and that change
+                        // would not wake a blocking query.
                         index = 0;
                         Thread.sleep(RETRY_DELAY);
                     }
                 }
             } catch (InterruptedException closed) {
-                // The token was evicted, or the agent is shutting down.
+                // The thread is interrupted when the token is evicted or the agent shuts down.
             }
             tokens.remove(secret, this);
         }
@@ -395,7 +400,8 @@ public final class AclCache {
         /** Handles a failed refresh and returns whether the token stays cached. */
         private boolean handleRefreshFailure(ApiException error) {
             if (error.kind() == ApiException.Kind.ACL_DISABLED) {
-                // The leader has not been restarted with ACLs enabled yet.
+                // This agent enforces ACLs, but the leader has not yet been restarted with ACLs
+                // enabled. Allow everything until the leader can resolve the token.
                 authorizer = Authorizer.ALLOW_ALL;
                 serversUnreachable = false;
                 return true;

@@ -63,8 +63,9 @@ public record ApiRequest(
     }
 
     /**
-     * Returns whether the request may block. This applies to blocking queries, and to requests with
-     * a filter expression because the evaluation may be queued.
+     * Returns whether the request may wait for a long time before it is served. This applies to
+     * blocking queries. It also applies to reads with a filter expression, because the evaluation
+     * of the filter may be queued.
      */
     public boolean mayWait() {
         return method.equals("GET")

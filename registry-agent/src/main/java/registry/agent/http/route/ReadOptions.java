@@ -122,8 +122,9 @@ public record ReadOptions(
         }
         try {
             if (text.charAt(0) != '-' && text.charAt(0) != '+') {
-                // Clamp an index above Long.MAX_VALUE. No real index is that large, so the request
-                // blocks like any other request with a future index.
+                // The index is an unsigned 64-bit number. Treat any value above Long.MAX_VALUE as
+                // Long.MAX_VALUE. The result is the same, because both values are greater than any
+                // real index.
                 long index = Long.parseUnsignedLong(text);
                 return index < 0 ? Long.MAX_VALUE : index;
             }

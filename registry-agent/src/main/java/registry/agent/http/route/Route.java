@@ -7,7 +7,8 @@ import registry.rpc.RouteFlag;
  * An entry in the {@link RouteTable}.
  *
  * @param path the path to match. It is a prefix if it ends with a slash, a pattern if it contains
- *     one {@code *} wildcard, and otherwise an exact path.
+ *     one {@code *} wildcard, and otherwise an exact path. The root path {@code /} matches only
+ *     itself.
  * @param permission the permission that the request's token must have
  */
 public record Route(
@@ -17,8 +18,8 @@ public record Route(
         Set<RouteFlag> flags,
         RouteHandler handler) {
     /**
-     * Returns whether Javalin serves this route. Reads, blocking routes and frequently called
-     * routes bypass it.
+     * Returns whether Javalin serves this route. A route bypasses Javalin if it reads the
+     * replicated state, supports blocking queries or is called very frequently.
      */
     public boolean isOrdinary() {
         return !is(RouteFlag.READ) && !is(RouteFlag.WAITS) && !is(RouteFlag.FREQUENT);

@@ -92,7 +92,7 @@ public final class RouteTable {
         return longest;
     }
 
-    /** Returns whether the path would match exactly with a trailing slash. */
+    /** Returns whether the table has a route whose path is the given path followed by a slash. */
     public boolean lacksSlash(String path) {
         return byPath.containsKey(path + "/");
     }

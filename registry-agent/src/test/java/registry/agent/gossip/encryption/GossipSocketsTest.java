@@ -62,7 +62,10 @@ class GossipSocketsTest {
                 new Keyring.Config(key, true, true, false, false, List.of(allowed)), null);
     }
 
-    /** A listening member that records the connections that it admits. */
+    /**
+     * A member that listens on a loopback port and records each connection that passes the
+     * handshake.
+     */
     private final class Host {
         final GossipSockets sockets;
         final ServerSocket serverSocket;
@@ -280,8 +283,9 @@ class GossipSocketsTest {
     }
 
     /**
-     * Clients that connect and send nothing must not delay other connections. Without the
-     * concurrent handshake, the JGroups acceptor would block for two seconds on each of them.
+     * Clients that connect and send nothing must not delay other connections. Handshakes therefore
+     * run concurrently. Otherwise each silent client would block the JGroups acceptor thread for
+     * two seconds.
      */
     @Test
     void silentClientsDoNotBlockOtherConnections() throws Exception {
@@ -342,8 +346,8 @@ class GossipSocketsTest {
     }
 
     /**
-     * Writes to a peer that does not read must not block, and must fail once the send queue is
-     * full.
+     * If a peer stops reading, writes to that peer must not block. They must fail once the send
+     * queue is full.
      */
     @Test
     void closesConnectionWhenPeerDoesNotRead() throws Exception {

@@ -32,9 +32,9 @@ class FairEndPointTest {
                             accepted, null, key, null, new RoundRobinQueue(_ -> {}), _ -> {});
 
             assertThat(endPoint.fill(BufferUtil.allocate(1))).isEqualTo(1);
-            // The client has sent 10,000 bytes, and each attempt reads only one of them, so input
-            // remains available. When fill() returns 0, the connection has therefore used up its
-            // time slice.
+            // Read one byte at a time until fill() returns 0. Input remains available, because the
+            // client has sent 10,000 bytes. A result of 0 therefore means that the connection has
+            // used up its time slice.
             await().atMost(20, SECONDS).until(() -> endPoint.fill(BufferUtil.allocate(1)) == 0);
 
             endPoint.onSelected();

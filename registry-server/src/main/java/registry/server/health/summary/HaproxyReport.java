@@ -43,7 +43,7 @@ record HaproxyReport(
     /** The age at which the last report of a stopped process no longer counts as a problem. */
     private static final Duration MAX_REPORT_AGE = Duration.ofDays(1);
 
-    /** The time that HAProxy may be out of sync before this counts as a problem. */
+    /** How long HAProxy may be out of sync with the catalog before a problem is reported. */
     private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
 
     /** The time that registry-haproxy may take to resume reporting after its agent restarts. */
@@ -79,7 +79,8 @@ record HaproxyReport(
                 return Stream.of(MAPPER.treeToValue(json, HaproxyReport.class));
             }
         } catch (UncheckedIOException | JsonProcessingException notAReport) {
-            // Any client can write keys under the prefix, so ignore values that are not reports.
+            // Other clients may also write keys under the prefix, so ignore values that are not
+            // reports.
         }
         return Stream.of();
     }
@@ -138,9 +139,10 @@ record HaproxyReport(
     }
 
     /**
-     * Returns the most important problem in a current report, if there is one.
+     * Returns the most important problem in this report, or empty if there is none. Call this only
+     * if the process is still reporting.
      *
-     * @param serviceHealth the health of each service, by case-folded name
+     * @param serviceHealth the health of each service, by lowercase name
      */
     Optional<Finding> findProblem(Map<String, Finding> serviceHealth, Instant now) {
         State unavailableState = State.DEGRADED;

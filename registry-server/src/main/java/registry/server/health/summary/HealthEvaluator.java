@@ -50,9 +50,9 @@ import registry.server.state.State;
  *   <li>A service is down if no instance is usable. Otherwise it is flapping if an instance is
  *       flapping, in maintenance if maintenance is the only problem, and degraded if any other
  *       check is critical or warning.
- *   <li>HAProxy's reports adjust the result. A service that is down is only degraded if HAProxy has
- *       failed over to a backup, and failing requests make a service degraded or down even if its
- *       checks are passing.
+ *   <li>HAProxy's reports adjust the result. If HAProxy has failed over to a backup, the service
+ *       counts as degraded instead of down. Failing requests make a service degraded or down even
+ *       if its checks are passing.
  *   <li>The problems of the servers, HAProxy and the nodes are added, and the list is sorted by
  *       severity.
  * </ol>
@@ -118,9 +118,9 @@ final class HealthEvaluator {
     private final String requestedService;
 
     /**
-     * The recent status changes of each flapping check, newest first. Registrations and
-     * deregistrations do not count, because replacing a host or restoring a snapshot registers
-     * checks again.
+     * The recent status changes of each flapping check, newest first. The registration or
+     * deregistration of a check is not a status change. Otherwise, replacing a host or restoring a
+     * snapshot could look like flapping.
      */
     private final Map<String, List<HealthChange>> flappingChanges;
 
@@ -132,8 +132,8 @@ final class HealthEvaluator {
     private final Map<String, Finding> services = new TreeMap<>();
 
     /**
-     * The names of the services that each node's checks affect, by node. A service is affected if
-     * one of its instances is unhealthy because of a node check.
+     * For each node, the names of the services that have an unhealthy instance because of one of
+     * the node's own checks.
      */
     private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
 
@@ -143,8 +143,8 @@ final class HealthEvaluator {
     /**
      * Creates an evaluator and evaluates each service.
      *
-     * @param unreachableHosts the names of failed members whose host is unreachable too, as opposed
-     *     to members where only the agent has stopped
+     * @param unreachableHosts the names of the failed members whose entire host is unreachable.
+     *     Members whose agent has stopped on a running host are not included.
      * @param requestedService a service to include even if it is healthy, or an empty string
      */
     HealthEvaluator(
@@ -369,9 +369,9 @@ final class HealthEvaluator {
                         : HealthMessages.failingRequests(name, health, failed);
         Instant since = problemStart(health, checksByInstance);
         int total = conditions.size();
-        // Suppress the service's problem if it is caused only by node checks, because the problems
-        // reported for those nodes already cover it. A service that is down, has failed over or
-        // has failing requests is always reported.
+        // If only node checks are failing, suppress the service's problem, because each of those
+        // nodes is reported separately. Never suppress it if the service is down, has failed over
+        // to a backup, or has failing requests.
         boolean suppressed =
                 failed == null
                         && backups.isEmpty()
@@ -517,8 +517,8 @@ final class HealthEvaluator {
     }
 
     /**
-     * Returns the suggested action for a check, or for the check's node if that node is
-     * unreachable.
+     * Returns the suggested action for a check. If the check's node is unreachable, returns the
+     * suggested action for the node instead.
      */
     private String remediation(HealthCheck check) {
         HealthCheck serfHealth = CatalogTable.check(state, check.node(), HealthCheck.SERF_HEALTH);
@@ -534,7 +534,8 @@ final class HealthEvaluator {
     }
 
     /**
-     * Returns the problem of a node with a failing or flapping check, naming the affected services.
+     * Returns the problem to report for a node, or empty if all node-level checks are passing and
+     * none is flapping. The message lists the affected services.
      */
     private Optional<Finding> nodeProblem(String key, String name) {
         HealthCheck worst = worstCheck(CatalogTable.nodeChecks(state, key));

@@ -33,9 +33,9 @@ final class HealthMessages {
                     .withZone(ZoneOffset.UTC);
 
     /**
-     * A type of HAProxy problem, with the message text that follows "HAProxy on NODE". {@code
-     * registry why} searches for the phrases "instance of" and "catalog:" to find the messages that
-     * list services, so keep these phrases.
+     * A type of HAProxy problem. Each constant holds the part of the message that follows "HAProxy
+     * on NODE". Do not change the phrases "instance of" and "catalog:". The {@code registry why}
+     * command uses them to recognize the messages that list services.
      */
     enum Fault {
         HOST_UNREACHABLE("is unreachable: its host does not respond"),
@@ -104,9 +104,10 @@ final class HealthMessages {
     }
 
     /**
-     * Describes a service by the checks of its instances.
+     * Returns a message with the state of a service and the number of its instances in each
+     * condition.
      *
-     * @param instances the condition of each instance's worst check
+     * @param instances the severity of each instance's worst check
      * @param backups the datacenters or services that HAProxy has failed over to, if any
      */
     static String service(
@@ -346,10 +347,10 @@ final class HealthMessages {
     }
 
     /**
-     * Describes a registration that the servers rejected.
+     * Returns the message for a registration that the servers rejected.
      *
-     * @param service the ID of the service, or "" if the registration of the nodes themselves
-     *     failed
+     * @param service the ID of the rejected service, or an empty string if the node registration
+     *     was rejected
      */
     static String registrationFailed(String service, List<String> nodes, String reason) {
         String subject = nodes.size() == 1 ? "node" : "nodes";

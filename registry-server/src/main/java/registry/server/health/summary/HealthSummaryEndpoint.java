@@ -149,7 +149,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         if (last == null
                 || last.index() < state.index()
                 || last.time().isBefore(now.minus(CACHE_TTL))) {
-            // Computed outside the lock, so that one client cannot make others wait.
+            // Compute the summary outside the lock, so that one client cannot block the others.
             last = new Made(state.index(), now, evaluate(state, caller, service));
             synchronized (cache) {
                 cache.put(cacheKey, last);

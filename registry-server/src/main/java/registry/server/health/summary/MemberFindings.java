@@ -25,8 +25,8 @@ import registry.rpc.membership.MembershipView.Peer;
  */
 final class MemberFindings {
     /**
-     * The maximum advance warning for an expiring certificate. A certificate is reported during the
-     * last tenth of its lifetime or during this period, whichever is shorter.
+     * The upper limit on how early a certificate's expiration is reported. Reporting starts when a
+     * tenth of the certificate's lifetime remains, but no earlier than this long before it expires.
      */
     private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
 

@@ -399,9 +399,9 @@ class HealthEvaluatorTest {
     }
 
     /**
-     * HAProxy keeps serving when registry-haproxy stops. The summary therefore reports HAProxy as
-     * down in only two cases: the host is unreachable, or the last report said that HAProxy was not
-     * serving.
+     * HAProxy keeps serving when registry-haproxy stops. After the reports have stopped, the
+     * summary therefore shows HAProxy as down in only two cases: the host is unreachable, or the
+     * last report said that HAProxy was not serving.
      */
     @ParameterizedTest
     @CsvSource(

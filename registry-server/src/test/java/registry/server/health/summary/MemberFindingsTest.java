@@ -16,7 +16,10 @@ import registry.rpc.membership.MembershipView.State;
 import registry.server.TestServer.FakeMembers;
 
 class MemberFindingsTest {
-    /** The lifetimes are one year (the default of {@code registry tls}) and one day. */
+    /**
+     * The first certificate is valid for one year, which is the default of {@code registry tls}.
+     * The second is valid for one day.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
