@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the throughput and CPU time per operation of warm agents, beside Consul.
 
-All programs run at the same time and receive load in alternating rounds, so that a change in the host's speed affects
+All programs run at the same time and receive load in turns of 100 ms, so that a change in the host's speed affects
 them equally. The table shows the median of the rounds. CPU time is the sum over all agents of a cluster. Requires wrk
 and dnsperf.
 
@@ -18,6 +18,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -27,6 +28,7 @@ import time
 HOME = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))
 WARM_UP_SECONDS = 4
+TURN_SECONDS = 0.1
 START_TIMEOUT_SECONDS = 120
 CONNECTIONS = 16
 HTTP_PORT, DNS_PORT = 28500, 28600
@@ -128,31 +130,19 @@ class Cluster:
                 ticks += sum(map(int, file.read().rpartition(')')[2].split()[11:13]))
         return ticks / os.sysconf('SC_CLK_TCK')
 
-    def run_http(self, operation, seconds):
-        script = f'{self.directory}/load.lua'
-        self.first_number += 1_000_000
-        with open(script, 'w') as file:
-            file.write(WRK_SCRIPT % (self.first_number, HTTP_OPERATIONS[operation], TOKEN))
-        url = f'http://{self.address}:{HTTP_PORT}'
-        output = subprocess.check_output(['wrk', '-t1', f'-c{CONNECTIONS}', f'-d{seconds}s', '-s', script, url], text=True)
-        if 'Non-2xx' in output:
-            sys.exit(f'{operation}: some requests failed:\n{output}')
-        return int(re.search(r'(\d+) requests in', output)[1])
-
-    def run_dns(self, seconds):
-        command = ['dnsperf', '-s', self.address, '-p', str(DNS_PORT), '-q', str(CONNECTIONS), '-l', str(seconds), '-d',
-                   f'{self.directory}/queries']
-        with open(command[-1], 'w') as file:
-            file.write('web.service.consul A\n')
-        output = subprocess.check_output(command, text=True)
-        return int(re.search(r'NOERROR (\d+)', output)[1])
-
-    def measure_load(self, operation, seconds):
-        """Returns the operations per second and the CPU microseconds per operation."""
-        start, cpu_before = time.monotonic(), self.cpu_seconds()
-        count = self.run_dns(seconds) if operation == 'DNS read' else self.run_http(operation, seconds)
-        return {'operations/s': count / (time.monotonic() - start),
-                'CPU µs/operation': (self.cpu_seconds() - cpu_before) * 1e6 / max(count, 1)}
+    def start_load(self, operation):
+        """Starts a load generator that runs until it receives SIGINT."""
+        path = f'{self.directory}/load'
+        self.first_number += 10_000_000
+        if operation == 'DNS read':
+            content = 'web.service.consul A\n'
+            command = ['dnsperf', '-s', self.address, '-p', str(DNS_PORT), '-q', str(CONNECTIONS), '-l', '3600', '-d', path]
+        else:
+            content = WRK_SCRIPT % (self.first_number, HTTP_OPERATIONS[operation], TOKEN)
+            command = ['wrk', '-t1', f'-c{CONNECTIONS}', '-d1h', '-s', path, f'http://{self.address}:{HTTP_PORT}']
+        with open(path, 'w') as file:
+            file.write(content)
+        return subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', *command], stdout=subprocess.PIPE, text=True)
 
     def measure_watch(self, seconds):
         """Returns the median time from sending a write until a blocking query for the key returns."""
@@ -172,8 +162,49 @@ class Cluster:
                 receive(writer)
         return {'latency, ms': statistics.median(latencies) * 1000}
 
-    def measure(self, operation, seconds):
-        return self.measure_watch(seconds) if operation == 'write to watcher' else self.measure_load(operation, seconds)
+
+def stop_load(generator):
+    """Stops a suspended load generator, and returns its report."""
+    generator.send_signal(signal.SIGCONT)
+    while True:
+        # wrk exits only if its main thread receives the signal, so repeat the signal until then.
+        generator.send_signal(signal.SIGINT)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            return generator.communicate(timeout=1)[0]
+
+
+def measure_load(clusters, operation, seconds):
+    """Returns the operations per second and the CPU microseconds per operation of each cluster.
+
+    Each cluster has its own load generator. The generators take short turns, and are suspended in between.
+    """
+    cpu_before = [cluster.cpu_seconds() for cluster in clusters]
+    generators, loaded_seconds = [], [0] * len(clusters)
+    for _ in range(round(seconds / TURN_SECONDS)):
+        for i, cluster in enumerate(clusters):
+            start = time.monotonic()
+            if i == len(generators):
+                generators.append(cluster.start_load(operation))
+            generators[i].send_signal(signal.SIGCONT)
+            time.sleep(TURN_SECONDS)
+            generators[i].send_signal(signal.SIGSTOP)
+            loaded_seconds[i] += time.monotonic() - start
+
+    results = []
+    for cluster, generator, before, loaded in zip(clusters, generators, cpu_before, loaded_seconds):
+        output = stop_load(generator)
+        match = re.search(r'(\d+) requests in|NOERROR (\d+)', output)
+        if not match or 'Non-2xx' in output or 'SERVFAIL' in output:
+            sys.exit(f'{operation}: some requests failed:\n{output}')
+        count = int(match[1] or match[2])
+        results.append({'operations/s': count / loaded, 'CPU µs/operation': (cluster.cpu_seconds() - before) * 1e6 / count})
+    return results
+
+
+def measure(clusters, operation, seconds):
+    if operation == 'write to watcher':
+        return [cluster.measure_watch(seconds) for cluster in clusters]
+    return measure_load(clusters, operation, seconds)
 
 
 def send(connection, method, path, body=None):
@@ -203,9 +234,8 @@ def compare(setup, programs):
             clusters.append(stack.enter_context(contextlib.closing(cluster)))
             cluster.load_data()
         for operation in [*HTTP_OPERATIONS, 'DNS read', 'write to watcher']:
-            for cluster in clusters:
-                cluster.measure(operation, WARM_UP_SECONDS)
-            rounds = [[cluster.measure(operation, 1) for cluster in clusters] for _ in range(ROUNDS)]
+            measure(clusters, operation, WARM_UP_SECONDS)
+            rounds = [measure(clusters, operation, 1) for _ in range(ROUNDS)]
             for unit in rounds[0][0]:
                 medians = [statistics.median(results[i][unit] for results in rounds) for i in range(len(clusters))]
                 cells = [f'{median:,.0f}' if median >= 100 else f'{median:.3g}' for median in medians]

@@ -202,7 +202,10 @@ public final class RequestBodyDecoder {
      */
     public <T> T record(Class<T> type) {
         GoRecord description = GoRecord.BY_CLASS.get(type);
-        Object[] values = description.parts().stream().map(this::component).toArray();
+        var values = new @Nullable Object[description.parts().size()];
+        for (int i = 0; i < values.length; i++) {
+            values[i] = component(description.parts().get(i));
+        }
         var ignored = type.getAnnotation(JsonIgnoreProperties.class);
         if (ignored != null) {
             ignore(ignored.value());

@@ -26,6 +26,9 @@ final class ResponseWriter {
      */
     private static final int MAX_UNCHUNKED_BYTES = 2048;
 
+    private static final HttpField JSON_CONTENT_TYPE =
+            new PreEncodedHttpField(HttpHeader.CONTENT_TYPE, ApiResponse.JSON);
+
     private final Gzip gzip = new Gzip();
 
     /**
@@ -95,7 +98,9 @@ final class ResponseWriter {
         addCommonHeaders(response);
         HttpFields.Mutable fields = response.getHeaders();
         String type = result.contentType();
-        if (type != null) {
+        if (ApiResponse.JSON.equals(type)) {
+            fields.put(JSON_CONTENT_TYPE);
+        } else if (type != null) {
             fields.put(HttpHeader.CONTENT_TYPE, type);
         }
         for (Header header : result.headers()) {

@@ -24,11 +24,11 @@ final class Schedule {
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(3);
 
     /**
-     * The interval at which an idle reconciler polls HAProxy for changes. A single failed health
-     * check counts as a change and ends the idle state. By the time further failures mark the
-     * server as down, the reconciler is therefore usually polling at its normal rate again.
+     * The interval between checks for a change while the reconciler is idle. Any change to a server
+     * ends the idle state, including its first failed health check. Changes in the registry start a
+     * pass immediately and do not wait for this interval.
      */
-    static final Duration IDLE_INTERVAL = Duration.ofMillis(500);
+    static final Duration IDLE_INTERVAL = Duration.ofSeconds(1);
 
     private static final Duration IDLE_DELAY = Duration.ofSeconds(3);
     private static final Duration MAX_COMPARISON_INTERVAL = Duration.ofSeconds(30);

@@ -126,7 +126,7 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     }
 
     private static void rejectConflictingFlags(ServerRequest request, String... exclusive) {
-        if (Stream.of(exclusive).filter(request::has).count() > 1) {
+        if (request.params().size() > 1 && Stream.of(exclusive).filter(request::has).count() > 1) {
             var query = new UrlQuery();
             var params = new TreeMap<>(request.params());
             params.remove(IgnoredParams.PARAM);

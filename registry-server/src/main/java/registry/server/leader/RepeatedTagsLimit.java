@@ -6,6 +6,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.api.NodeService;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.Instance;
@@ -34,13 +35,21 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
 
     @Override
     public <R> R propose(Op<R> op) {
-        if (op instanceof CatalogOp.Register
-                || op instanceof TxnOp txn
-                        && txn.txn().ops().stream()
-                                .anyMatch(step -> step.service() != null || step.check() != null)) {
+        if (mayAddTagsOrChecks(op)) {
             check(op, store.current());
         }
         return next.propose(op);
+    }
+
+    private static boolean mayAddTagsOrChecks(Op<?> op) {
+        if (op instanceof CatalogOp.Register register) {
+            NodeService service = register.registration().service();
+            return !register.registration().checks().isEmpty()
+                    || service != null && !service.tags().isEmpty();
+        }
+        return op instanceof TxnOp txn
+                && txn.txn().ops().stream()
+                        .anyMatch(step -> step.service() != null || step.check() != null);
     }
 
     private static void check(Op<?> op, State before) {

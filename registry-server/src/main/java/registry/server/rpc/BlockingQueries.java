@@ -429,13 +429,16 @@ public final class BlockingQueries implements AutoCloseable {
          */
         ApiResponse withQueryMeta(ApiResponse response) {
             StreamingBody content = response.content();
+            // Only the leader serves a read that is not stale.
+            boolean knowsLeader =
+                    request.consistency() != Consistency.STALE || !consensus.leaderId().isEmpty();
             var meta =
                     new ApiResponse.QueryMeta(
                             response.queryMeta().filtered(),
                             // Include the ACL index, because a permission change can change the
                             // response.
                             Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
-                            !consensus.leaderId().isEmpty(),
+                            knowsLeader,
                             ageMillis);
             return content != null && request.streamed()
                     ? response.withContent(new ThrottledBody(store, content)).with(meta)

@@ -87,7 +87,10 @@ public final class FieldLimits {
             new ClassValue<>() {
                 @Override
                 protected List<Field> computeValue(Class<?> type) {
-                    return Stream.of(type.getRecordComponents()).map(Field::of).toList();
+                    return Stream.of(type.getRecordComponents())
+                            .filter(component -> !component.getType().isPrimitive())
+                            .map(Field::of)
+                            .toList();
                 }
             };
 

@@ -3,6 +3,7 @@ package registry.server.state;
 import java.util.AbstractCollection;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -75,7 +76,9 @@ public final class Table<R> {
     }
 
     static <R> Table<R> empty(TableDef<R> def) {
-        return of(def, new TreeMap<>(def.order()));
+        List<PSortedMap<String, PSortedMap<String, R>>> groups =
+                Collections.nCopies(def.secondaryIndexes().size(), TreePMap.empty());
+        return new Table<>(def, TreePMap.empty(def.order()), groups, null);
     }
 
     static <R> Table<R> of(TableDef<R> def, SortedMap<String, R> rows) {

@@ -94,7 +94,7 @@ final class ForwardingHandler {
         if (request.pretty()) {
             params.put(ServerRequest.PRETTY_PARAM, List.of(""));
         }
-        if (route.kind() == RpcRoute.Kind.WRITE) {
+        if (route.kind() == RpcRoute.Kind.WRITE && !request.query().isEmpty()) {
             String ignored = IgnoredParams.encode(route, request.query().without("token").names());
             if (!ignored.isEmpty()) {
                 params.put(IgnoredParams.PARAM, List.of(ignored));

@@ -64,6 +64,11 @@ public final class QueryString {
         return new QueryString(pairs);
     }
 
+    /** Returns whether there are no parameters. */
+    public boolean isEmpty() {
+        return pairs.isEmpty();
+    }
+
     public boolean has(String name) {
         return find(name) >= 0;
     }

@@ -23,7 +23,7 @@ public final class RouteTable {
         private boolean matchesWildcard(String requested) {
             int star = path.indexOf('*');
             return requested.length() >= path.length()
-                    && requested.startsWith(path.substring(0, star))
+                    && requested.regionMatches(0, path, 0, star)
                     && requested.endsWith(path.substring(star + 1));
         }
 

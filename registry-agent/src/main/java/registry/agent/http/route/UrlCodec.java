@@ -19,7 +19,7 @@ public final class UrlCodec {
      * unicode.IsPrint}.
      */
     private static final Pattern PRINTABLE =
-            Pattern.compile("[ -~]*+[ -~\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}]*+");
+            Pattern.compile("[ -~\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}]*+");
 
     private UrlCodec() {}
 
@@ -62,7 +62,13 @@ public final class UrlCodec {
     }
 
     public static boolean isPrintable(String text) {
-        return PRINTABLE.matcher(text).matches();
+        // Nearly all paths are ASCII, for which a loop is several times faster than the pattern.
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
+                return PRINTABLE.matcher(text).matches();
+            }
+        }
+        return true;
     }
 
     /** Returns whether {@link #clean} would leave the path unchanged. */
