@@ -94,7 +94,9 @@ final class LockSession implements AutoCloseable {
                 if (response != null && response.status() == 200) {
                     lastRenewalNanos = startNanos;
                 }
-                ended = response != null && response.status() == 404;
+                if (response != null && response.status() == 404) {
+                    ended = true;
+                }
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
