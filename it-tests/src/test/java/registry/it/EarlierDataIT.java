@@ -89,9 +89,9 @@ final class EarlierDataIT {
         if (recorded instanceof ObjectNode object) {
             for (var field : object.properties()) {
                 if (field.getKey().equals("Since")) {
-                    continue; // Do not compare this field. A restarted agent lacks it until the
-                              // agent has synced with the
-                    // catalog.
+                    // Do not compare this field. A restarted agent lacks it until the agent has
+                    // synced with the catalog.
+                    continue;
                 }
                 String fieldPath = path + "." + field.getKey();
                 assertThat(current.has(field.getKey())).as(fieldPath).isTrue();

@@ -273,9 +273,9 @@ final class UnauthenticatedLoadIT {
             } finally {
                 stopped = true;
                 threads.shutdown();
-                do { // Keep closing sockets until all threads have exited, because a thread may
-                     // open a new socket after
-                    // this loop has run.
+                // Keep closing sockets until all threads have exited, because a thread may open a
+                // new socket after this loop has run.
+                do {
                     for (Socket socket : open) {
                         socket.close();
                     }

@@ -101,10 +101,9 @@ final class FreezeAfterRestartIT {
         frozen.forEach(Node::resume);
         long resumed = System.nanoTime();
         for (Node node : killed) {
-            node.agent()
-                    .awaitReady(); // Startup time is excluded from the result, because on an
-                                   // overloaded host an agent may still be
-            // starting when the freeze ends.
+            // Startup time is excluded from the result, because on an overloaded host an agent may
+            // still be starting when the freeze ends.
+            node.agent().awaitReady();
         }
         long ready = System.nanoTime();
         cluster.awaitMembers(7);

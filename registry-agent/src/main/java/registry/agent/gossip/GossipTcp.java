@@ -149,10 +149,9 @@ final class GossipTcp extends TCP {
         try {
             srv.getConnection(to);
             if (!srv.running()) {
-                disconnect(
-                        to); // The transport stopped while connecting. The peer would reject a new
-                             // connection from this address
-                // while this one is open.
+                // The transport stopped while connecting. The peer would reject a new connection
+                // from this address while this one is open.
+                disconnect(to);
             }
             return srv.running();
         } catch (ConnectException e) {

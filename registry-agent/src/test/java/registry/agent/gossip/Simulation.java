@@ -643,12 +643,12 @@ final class Simulation {
     private void checkDetection(Process observer, Process subject) {
         Long last = observer.lastHeardAt.get(subject.id);
         if (last == null) {
-            return; // The observer relied on another member's report, which the subject will
-                    // refute.
+            // The observer relied on another member's report, which the subject will refute.
+            return;
         }
         if (now - Math.max(subject.resumed, healedAt) < REFUTATION_DELAY_MILLIS) {
-            return; // The subject was just frozen or partitioned, and its refutation is still in
-            // transit.
+            // The subject was just frozen or partitioned, and its refutation is still in transit.
+            return;
         }
         long silent = now - last;
         String description =

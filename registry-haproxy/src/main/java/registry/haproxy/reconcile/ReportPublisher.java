@@ -137,10 +137,8 @@ public final class ReportPublisher implements Runnable {
             put(agent, "/v1/session/renew/" + session, new byte[0]);
             renewedAt = System.nanoTime();
             if (!Arrays.equals(agent.get(key() + "?raw", REQUEST_TIMEOUT).body(), written)) {
-                published =
-                        Json.mapper()
-                                .createObjectNode(); // Publish again, because a snapshot restore
-                // may have brought back an older report.
+                // Publish again, because a snapshot restore may have brought back an older report.
+                published = Json.mapper().createObjectNode();
             }
         }
         ObjectNode current = boundedReport().put("node", node);

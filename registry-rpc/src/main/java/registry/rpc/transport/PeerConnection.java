@@ -459,9 +459,8 @@ public final class PeerConnection {
         } else if (pending.containsKey(id)) {
             body = readBody(length);
         } else {
-            in.skipNBytes(
-                    length); // The frame is a ping, a pong, or the response to a call that is no
-            // longer pending.
+            // The frame is a ping, a pong, or the response to a call that is no longer pending.
+            in.skipNBytes(length);
         }
         lastRead = System.nanoTime();
         expectingResponse = false;

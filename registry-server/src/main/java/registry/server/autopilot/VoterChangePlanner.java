@@ -97,10 +97,9 @@ record VoterChangePlanner(
                     || state != State.ALIVE
                             && state != State.FAILED
                             && !aliveVoters.contains(raftId)) {
-                leaving.add(
-                        raftId); // A voter that still responds to the leader is not removed just
-                // because gossip reports that it has
-                // left.
+                // A voter that still responds to the leader is not removed just because gossip
+                // reports that it has left.
+                leaving.add(raftId);
             } else if (state == State.ALIVE) {
                 alive.add(raftId);
             }

@@ -57,8 +57,9 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
         try {
             op.apply(trial);
         } catch (ApiException e) {
-            return; // Let the command through. The state machine reports the error when it applies
-            // the command.
+            // Let the command through. The state machine reports the error when it applies the
+            // command.
+            return;
         }
         for (Instance instance : changedInstances(trial)) {
             long length = repeatedLength(trial, instance);

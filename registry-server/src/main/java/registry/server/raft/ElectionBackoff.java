@@ -54,10 +54,9 @@ final class ElectionBackoff {
     /** Records an election that ended without a leader. */
     synchronized void onElectionFailed(long now) {
         backOff(currentDoublings(now) + 1, now);
-        hasPreviousTerm =
-                false; // The failed election is retried in a new term. Forget the previous term, so
-                       // that the start of the
-        // new term does not double the timeout a second time.
+        // The failed election is retried in a new term. Forget the previous term, so that the start
+        // of the new term does not double the timeout a second time.
+        hasPreviousTerm = false;
     }
 
     /** Records that a timer fired {@code delayNanos} after its scheduled time. */

@@ -431,10 +431,9 @@ final class RaftConnections implements AutoCloseable {
             if (isHeartbeat(message)
                     && entryWorker.getQueue().isEmpty()
                     && entryWorker.getActiveCount() == 0) {
-                handling
-                        .run(); // The heartbeat can be handled on this thread. It writes no log
-                                // entries, and no earlier request is
-                // queued or running, so the order of requests is preserved.
+                // The heartbeat can be handled on this thread. It writes no log entries, and no
+                // earlier request is queued or running, so the order of requests is preserved.
+                handling.run();
                 return;
             }
             try {

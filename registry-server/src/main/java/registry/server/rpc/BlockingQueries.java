@@ -186,8 +186,8 @@ public final class BlockingQueries implements AutoCloseable {
                     });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
-            return null; // On null, the caller repeats the request with read(), which reports the
-                         // error.
+            // On null, the caller repeats the request with read(), which reports the error.
+            return null;
         }
     }
 

@@ -78,9 +78,8 @@ final class AuthenticatingServerSocket extends ServerSocket {
         super.close();
         admitted.add(Optional.empty());
         try {
-            acceptor.join(
-                    CLOSE_TIMEOUT); // The port stays bound until the acceptor thread has left
-                                    // accept().
+            // The port stays bound until the acceptor thread has left accept().
+            acceptor.join(CLOSE_TIMEOUT);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

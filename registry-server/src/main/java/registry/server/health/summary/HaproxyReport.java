@@ -153,8 +153,9 @@ record HaproxyReport(
             boolean isLocal = backend.datacenter().isEmpty();
             Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
             if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
-                continue; // Skip the backend: the service is already reported as down, or a backup
-                // is serving it.
+                // Skip the backend: the service is already reported as down, or a backup is serving
+                // it.
+                continue;
             }
             if (backend.up() == 0 && !backend.stale()) {
                 unavailable.add(backend);
