@@ -506,6 +506,7 @@
       <id>unit</id>
       <properties>
         <enforcer.skip>true</enforcer.skip>
+        <unit.class>*</unit.class>
         <registry.excludedGroups/>
       </properties>
       <build>
@@ -524,6 +525,10 @@
                   <id>default-testCompile</id>
                   <configuration>
                     <compilerArgs combine.self="override"/>
+                    <!-- javac also compiles the test helpers that this class uses. -->
+                    <testIncludes>
+                      <testInclude>**/${unit.class}.java</testInclude>
+                    </testIncludes>
                   </configuration>
                 </execution>
               </executions>

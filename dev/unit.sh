@@ -22,4 +22,8 @@ if [ -z "$modules" ]; then
     echo "No test class matches \"$class\". Expected a class name such as KvEndpointTest." >&2
     exit 2
 fi
-exec "$@" -Punit -pl "$modules" -am test -Dtest="$test"
+# Compile only the named test class. The exception is consul-data, whose tests use helpers from another module.
+case $modules in
+*consul-data*) class='*' ;;
+esac
+exec "$@" -Punit -pl "$modules" -am test -Dtest="$test" -Dunit.class="$class"
