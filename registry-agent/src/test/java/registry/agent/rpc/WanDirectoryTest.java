@@ -73,9 +73,8 @@ class WanDirectoryTest {
          * Starts the server.
          *
          * @param port the port, or 0 for any free port
-         * @param legacy whether to simulate an older version without WAN support
          */
-        Site(String datacenter, int port, Datacenters others, boolean legacy) throws IOException {
+        Site(String datacenter, int port, Datacenters others) throws IOException {
             this.datacenter = datacenter;
             at = transport.listen(new InetSocketAddress("127.0.0.1", port));
             rpc =
@@ -87,9 +86,7 @@ class WanDirectoryTest {
                             others,
                             ServerRoutes::find);
             transport.serve(rpc.service());
-            if (!legacy) {
-                transport.serve(rpc.wanService(datacenter, this::self));
-            }
+transport.serve(rpc.wanService(datacenter, this::self));
             closeLater(this);
         }
 
@@ -190,9 +187,9 @@ class WanDirectoryTest {
 
     @Test
     void forwardsClientRequestsToRemoteDatacenter() throws Exception {
-        var remote = new Site("dc2", 0, Datacenters.NONE, false);
+        var remote = new Site("dc2", 0, Datacenters.NONE);
         WanDirectory datacenters = directoryOf(remote);
-        var local = new Site("dc1", 0, datacenters, false);
+        var local = new Site("dc1", 0, datacenters);
         RpcClient client = clientOf(local);
         await().untilAsserted(() -> assertThat(client.datacenters()).containsExactly("dc2"));
 
@@ -213,8 +210,8 @@ class WanDirectoryTest {
 
     @Test
     void propagatesCancellationToRemoteDatacenter() throws Exception {
-        var remote = new Site("dc2", 0, Datacenters.NONE, false);
-        var local = new Site("dc1", 0, directoryOf(remote), false);
+        var remote = new Site("dc2", 0, Datacenters.NONE);
+        var local = new Site("dc1", 0, directoryOf(remote));
         RpcClient client = clientOf(local);
         await().until(() -> client.datacenters().contains("dc2"));
         ServerRequest blocked = READ.waiting(5, Duration.ofMinutes(1));
@@ -224,23 +221,9 @@ class WanDirectoryTest {
         await().until(() -> remote.held.interruptedCount() == 1);
     }
 
-    /**
-     * A server without WAN support must not be used, because it would handle a forwarded request as
-     * if it were meant for its own datacenter.
-     */
-    @Test
-    void ignoresServersWithoutWanSupport() throws Exception {
-        var remote = new Site("dc2", 0, Datacenters.NONE, true);
-        var newer = new Site("dc3", 0, Datacenters.NONE, false);
-        WanDirectory datacenters = directoryOf(remote, newer);
-        await().until(() -> datacenters.names().equals(List.of("dc3")));
-        assertThatThrownBy(() -> datacenters.in("dc2"))
-                .hasMessageStartingWith("No path to datacenter");
-    }
-
     @Test
     void failsFastOnceDatacenterIsUnreachable() throws Exception {
-        var remote = new Site("dc2", 0, Datacenters.NONE, false);
+        var remote = new Site("dc2", 0, Datacenters.NONE);
         WanDirectory datacenters = directoryOf(remote);
         await().until(() -> !datacenters.members().isEmpty());
         ServerClient servers = datacenters.in("dc2");
@@ -256,7 +239,7 @@ class WanDirectoryTest {
         assertThat(datacenters.names()).containsExactly("dc2");
         assertThat(datacenters.members().getFirst().status()).isEqualTo(Member.FAILED);
 
-        new Site("dc2", remote.at.getPort(), Datacenters.NONE, false);
+        new Site("dc2", remote.at.getPort(), Datacenters.NONE);
         await().ignoreExceptions().until(() -> read(servers).equals("dc2"));
     }
 
@@ -266,15 +249,15 @@ class WanDirectoryTest {
      */
     @Test
     void reportsUndiscoveredDatacenterAsMissing() throws Exception {
-        var offline = new Site("dc2", 0, Datacenters.NONE, false);
+        var offline = new Site("dc2", 0, Datacenters.NONE);
         offline.close();
         WanDirectory datacenters = directoryOf(offline);
-        RpcClient client = clientOf(new Site("dc1", 0, datacenters, false));
+        RpcClient client = clientOf(new Site("dc1", 0, datacenters));
         ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, "web");
         assertThatThrownBy(() -> new FailoverServerClient(client).in("any").call(web))
                 .hasMessageContaining("have not responded yet");
 
-        new Site("dc2", offline.at.getPort(), Datacenters.NONE, false);
+        new Site("dc2", offline.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.discoveryError() == null);
         assertThat(new FailoverServerClient(client).in("any").call(web).found()).isTrue();
     }
@@ -285,11 +268,11 @@ class WanDirectoryTest {
      */
     @Test
     void rediscoversServerThatChangesDatacenter() throws Exception {
-        var remote = new Site("dc1", 0, Datacenters.NONE, false);
+        var remote = new Site("dc1", 0, Datacenters.NONE);
         WanDirectory datacenters = directoryOf(remote);
         for (String name : List.of("dc2", "dc3")) {
             remote.close();
-            remote = new Site(name, remote.at.getPort(), Datacenters.NONE, false);
+            remote = new Site(name, remote.at.getPort(), Datacenters.NONE);
             await().until(() -> datacenters.names().equals(List.of(name)));
             assertThat(read(datacenters.in(name))).isEqualTo(name);
         }

@@ -20,7 +20,7 @@ final class AclOpTest {
      * The encoding must be stable, because servers of different versions apply the same commands.
      */
     @Test
-    void hashesAndRowsMatchEarlierVersions() {
+    void hashesAndRowsAreStable() {
         var tx = new Tx(State.empty(), 7, 1_000);
         var policy = new AclPolicy("p1", "app", "<d>", "acl = \"read\"", List.of(), "", 0, 0);
         var identities =

@@ -237,7 +237,7 @@ class NodeTokenBinderTest {
     }
 
     @Test
-    void bindsOlderAgentOnceItAnnouncesToken() {
+    void bindsAgentOnceItAnnouncesToken() {
         member("old", ANOTHER, MembershipView.State.ALIVE, Map.of());
         await().until(() -> CatalogTable.node(state(), "old") != null);
         announce("db", "aaaaaaaa-1111-2222-3333-444444444404", "third");

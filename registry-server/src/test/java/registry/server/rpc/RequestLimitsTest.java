@@ -437,7 +437,7 @@ class RequestLimitsTest {
                 .isInstanceOf(IOException.class);
     }
 
-    /** Applies a command as if an earlier version had written it to the log. */
+    /** Applies a command directly, bypassing the request limits. */
     private void replay(Op<?> op) {
         new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0).propose(op);
     }
