@@ -38,7 +38,8 @@ final class MsgpackDecoder {
     private static JsonNode read(MessageUnpacker in, boolean isKvEntry, int depth)
             throws IOException {
         if (depth > MAX_DEPTH) {
-            throw new IOException("a value is nested more than " + MAX_DEPTH + " levels deep");
+            throw new IOException(
+                    "a MessagePack value is nested more than " + MAX_DEPTH + " levels deep");
         }
         MessageFormat format = in.getNextFormat();
         return switch (format.getValueType()) {

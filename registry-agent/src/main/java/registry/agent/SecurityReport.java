@@ -35,7 +35,7 @@ final class SecurityReport {
             log.warn(
                     "primary_datacenter is set without verify_server_hostname, so any host "
                             + "with a certificate or the gossip key can pose as a server at a "
-                            + "retry_join_wan address and receive acl.tokens.replication; set "
+                            + "retry_join_wan address and receive the ACL replication token (acl.tokens.replication); set "
                             + "verify_server_hostname");
         }
     }

@@ -104,7 +104,7 @@ final class TestAgent {
      */
     void restart() throws IOException, InterruptedException {
         if (!process.waitFor(1, TimeUnit.SECONDS)) {
-            throw new CommandException("the agent is still running");
+            throw new CommandException("cannot restart the agent because it is still running");
         }
         restartIfExited();
         await(() -> call("GET", "/v1/agent/self").isObject());

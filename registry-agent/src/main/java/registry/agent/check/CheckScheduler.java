@@ -249,7 +249,7 @@ public final class CheckScheduler {
                 return CheckResult.warning(result.output());
             }
             log.debug(
-                    "check result is below its threshold: check={} status={} successes={} failures={}",
+                    "check status is unchanged because there are too few consecutive successes or failures: check={} status={} successes={} failures={}",
                     definition.id(),
                     result.status(),
                     successes,

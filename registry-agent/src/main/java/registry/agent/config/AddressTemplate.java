@@ -90,7 +90,7 @@ record AddressTemplate(String key, HostDefaults host) {
             if (text != null) {
                 throw templateError(
                         String.join(" ", step),
-                        "no function can follow the previous function, because its result is a string");
+                        "the previous function returns a string, so it must be the last function in the pipeline");
             }
             if (addresses == null) {
                 addresses = source(step);

@@ -58,7 +58,7 @@ record Settings(ObjectNode tree, Section section) {
     private Setting setting(String key) {
         Setting setting = section.keys().get(SettingsTable.normalizeKey(key));
         if (setting == null) {
-            throw new IllegalArgumentException("not in settings.txt: " + key);
+            throw new IllegalArgumentException("setting is not declared in settings.txt: " + key);
         }
         return setting;
     }

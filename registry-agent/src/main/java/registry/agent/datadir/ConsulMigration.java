@@ -185,8 +185,7 @@ public final class ConsulMigration {
             List<String> servers = state.meta().servers();
             if (servers.size() > 1) {
                 log.warn(
-                        "importing state from one of several Consul servers; another server may"
-                                + " have newer writes. To compare them, run \"registry snapshot inspect "
+                        "importing state from one of several Consul servers; another server may have newer writes. To compare the servers, run \"registry snapshot inspect "
                                 + "DATA_DIR\" on each server: servers={}",
                         servers.size());
             }

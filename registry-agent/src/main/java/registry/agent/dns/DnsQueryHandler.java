@@ -136,7 +136,9 @@ final class DnsQueryHandler {
                         + header.getCount(Section.AUTHORITY)
                         + header.getCount(Section.ADDITIONAL);
         if (records > MAX_QUERY_RECORDS) {
-            throw new IOException("the DNS query contains too many records");
+            throw new IOException(
+                    "the DNS query contains too many records (%d > %d)"
+                            .formatted(records, MAX_QUERY_RECORDS));
         }
         return new Message(packet);
     }

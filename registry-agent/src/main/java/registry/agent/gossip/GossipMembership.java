@@ -367,7 +367,7 @@ public final class GossipMembership implements Membership {
             config.keyring().confirm();
         } catch (IOException e) {
             log.warn(
-                    "failed to mark the keyring file as confirmed after joining: error=\"{}\"",
+                    "failed to delete the marker file that flags the keyring as provisional until the first successful join: error=\"{}\"",
                     DurableFiles.explain(e));
         }
     }

@@ -755,7 +755,7 @@ class MembershipProtocol {
                 || !update.isLive()) {
             if (node.prepareRefutation(update)) {
                 log.debug(
-                        "refuting record about this node: state={} incarnation={} version={}",
+                        "refuting gossip update that misreports the local node: state={} incarnation={} version={}",
                         update.state(),
                         update.incarnation(),
                         update.version());

@@ -617,7 +617,9 @@ final class CatalogSync implements AutoCloseable {
                 if (e.kind() != ApiException.Kind.FORBIDDEN) {
                     throw e;
                 }
-                log.warn("permission denied to update node in catalog: error=\"{}\"", e.text());
+                log.warn(
+                        "failed to update node in catalog because permission was denied: error=\"{}\"",
+                        e.text());
             }
             withNode = false;
         }

@@ -151,7 +151,7 @@ final class LocalChecks implements AutoCloseable {
         String originalId = CheckIds.originalId(check.definition);
         if (!originalId.equals(check.id())) {
             log.warn(
-                    "duplicate check ID, registered under a qualified ID: check={} id={}",
+                    "check ID is already in use, so the check was registered under a qualified ID: check={} id={}",
                     originalId,
                     check.id());
         }

@@ -78,7 +78,7 @@ public final class AgentTokens {
                         loaded.put(type, secret);
                         if (!configured.getOrDefault(type, "").isEmpty()) {
                             log.warn(
-                                    "persisted token from the HTTP API overrides the configured token: type={}",
+                                    "the configured token is overridden by a persisted token that was set through the HTTP API: type={}",
                                     type);
                         }
                     });
@@ -105,7 +105,10 @@ public final class AgentTokens {
                 DiskIo.run(() -> Files.deleteIfExists(aclMarker));
             }
         } catch (IOException e) {
-            log.warn("failed to persist whether ACLs are enabled: file={}", aclMarker, e);
+            log.warn(
+                    "failed to update the marker file that records whether ACLs are enabled: file={}",
+                    aclMarker,
+                    e);
         }
     }
 

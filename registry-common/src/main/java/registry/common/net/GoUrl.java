@@ -106,7 +106,8 @@ public record GoUrl(
 
     private static byte[] unescaped(String text) {
         return Objects.requireNonNull(
-                PercentEncoding.decode(text), "escapes were validated during parsing");
+                PercentEncoding.decode(text),
+                "invalid percent-encoding in a URL that was already validated");
     }
 
     /** Returns the URL with its password replaced by {@code ***}, for use in messages. */

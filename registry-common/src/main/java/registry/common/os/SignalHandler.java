@@ -110,7 +110,8 @@ public final class SignalHandler {
             }
         } catch (Throwable e) {
             throw new ReflectiveOperationException(
-                    "failed to install a handler for an ignored signal", e);
+                    "failed to install a handler for a signal that the process currently ignores",
+                    e);
         }
     }
 }

@@ -250,7 +250,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         try (Stream<Path> entries = Files.list(ca.path())) {
             List<Path> files = entries.filter(Files::isRegularFile).sorted().toList();
             if (files.isEmpty()) {
-                throw new IOException(ca + ": the directory contains no files");
+                throw new IOException(
+                        ca
+                                + ": the directory contains no files, expected at least one CA certificate");
             }
             return files;
         }

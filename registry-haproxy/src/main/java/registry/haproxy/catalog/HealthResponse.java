@@ -211,7 +211,8 @@ public record HealthResponse(
     private static void validateName(String name) {
         if (name.length() > MAX_NAME_LENGTH) {
             throw new IllegalArgumentException(
-                    "node name or service ID is too long: " + name.length() + " characters");
+                    "node name or service ID is too long: %d characters, expected at most %d"
+                            .formatted(name.length(), MAX_NAME_LENGTH));
         }
         if (name.codePoints().anyMatch(Character::isISOControl)) {
             throw new IllegalArgumentException(

@@ -57,7 +57,9 @@ record InstanceAddress(String host, int port) {
         JsonNode port = key == null ? instance.path("Port") : instance.path("Meta").path(key);
         if (key != null && port.isMissingNode()) {
             throw new IllegalArgumentException(
-                    "Meta has no key " + LogSanitizer.quoted(key) + " (port_from_meta)");
+                    "port_from_meta is set to "
+                            + LogSanitizer.quoted(key)
+                            + ", but the instance's Meta has no such key");
         }
         String digits = key == null ? port.toString() : port.asText();
         if (!digits.matches("[1-9][0-9]{0,4}") || Integer.parseInt(digits) > 65535) {

@@ -148,7 +148,9 @@ public record ConfigTemplate(String text) {
                     key == null ? null : "@" + word + " does not take an argument";
             case "backend", "servers" -> {
                 if (key == null) {
-                    yield "@" + word + " requires the key of a service";
+                    yield "@"
+                            + word
+                            + " requires the key of a service (its name under \"services\") as an argument";
                 }
                 yield word.equals("backend") || section.endsWith(" " + key)
                         ? null

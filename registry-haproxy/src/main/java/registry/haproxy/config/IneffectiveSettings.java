@@ -130,8 +130,7 @@ final class IneffectiveSettings {
         if (frontend.lines("bind").isEmpty()) {
             reject(
                     frontend,
-                    "a frontend without \"bind\" is not generated; configure it in the "
-                            + "template instead",
+                    "registry-haproxy does not generate a frontend that has no \"bind\"; configure this frontend in the template instead",
                     "tls",
                     "default",
                     "frontend");
@@ -284,8 +283,7 @@ final class IneffectiveSettings {
         if (service.text("datacenter").equals("any")) {
             document.addError(
                     service.child("datacenter").path(),
-                    "expected the name of a datacenter, because with \"any\" two HAProxy "
-                            + "instances may choose different writers");
+                    "expected the name of a datacenter: single_writer cannot be used with \"any\", because two HAProxy instances might choose different writers");
         }
     }
 

@@ -129,7 +129,8 @@ public final class PublishedServices implements Runnable {
                 return published.served();
             }
         }
-        throw new IOException("failed to list services on any agent");
+        throw new IOException(
+                "failed to list services: the request failed on every configured agent");
     }
 
     /** Applies a reloaded configuration, and retries the services that HAProxy rejected. */

@@ -128,7 +128,7 @@ public final class RemovedServices implements Runnable {
             serve(removed.isEmpty() ? removed : drainingBackends(removed));
         } catch (IOException e) {
             LOG.warn(
-                    "failed to keep the backends of removed services for draining: error=\"{}\"",
+                    "backends of removed services will not be drained because they cannot be kept in the HAProxy configuration: error=\"{}\"",
                     DurableFiles.explain(e));
             serve(List.of());
         }

@@ -155,8 +155,7 @@ public final class ReportPublisher implements Runnable {
                     Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
             throw new IOException(
-                    "another session held the lock on the report's KV key; destroyed that "
-                            + "session and will retry");
+                    "the report's KV key was locked by another session; that session was destroyed, and the write will be retried");
         }
         published = current;
         publishedAt = System.nanoTime();
@@ -250,7 +249,7 @@ public final class ReportPublisher implements Runnable {
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {
                 LOG.debug(
-                        "failed to withdraw status report, its session will expire: error=\"{}\"",
+                        "failed to withdraw status report; the report's session will expire on its own: error=\"{}\"",
                         e.toString());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

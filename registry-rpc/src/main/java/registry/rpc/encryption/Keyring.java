@@ -95,8 +95,7 @@ public final class Keyring {
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
-                    "encrypt is ignored because the keyring file has a different primary "
-                            + "key; to use the key in encrypt, stop the agent and delete the keyring "
+                    "encrypt is ignored because the keyring file has a different primary key; to use the configured key instead, stop the agent and delete the keyring "
                             + "file: file={}",
                     file);
         }

@@ -166,7 +166,8 @@ public final class ServerIdentityPoller implements AutoCloseable {
 
         @Override
         public void request(PeerConnection.Request request) {
-            request.reject("this connection does not accept requests");
+            request.reject(
+                    "unexpected request: only the node that opened this connection may send requests");
         }
 
         @Override

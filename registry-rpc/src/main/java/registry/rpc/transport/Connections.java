@@ -210,7 +210,8 @@ final class Connections implements AutoCloseable {
 
     private void closeIfRevoked(PeerConnection connection) {
         if (isRevoked(connection)) {
-            connection.close(new IOException("the gossip key was removed"));
+            connection.close(
+                    new IOException("the connection's gossip key was removed from the keyring"));
         }
     }
 

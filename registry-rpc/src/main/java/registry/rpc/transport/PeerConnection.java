@@ -169,7 +169,12 @@ public final class PeerConnection {
                 return;
             }
             if (!send(kind, id, type, bytes, 0) && isOpen()) {
-                close(new RequestRejectedException(peer + " is not reading its responses", false));
+                close(
+                        new RequestRejectedException(
+                                "failed to send a response: "
+                                        + peer
+                                        + " is not reading its responses",
+                                false));
             }
             active.decrementAndGet();
             activeBytes.addAndGet(-body.length);

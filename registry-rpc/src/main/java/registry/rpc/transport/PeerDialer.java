@@ -144,9 +144,7 @@ public final class PeerDialer implements AutoCloseable {
             if ((peerId.isEmpty() || lacksCertificate) && !socket.isClosed()) {
                 throw new HandshakeRejectedException(
                         stream.tls() == null
-                                ? "the peer closed the connection during the handshake; if it sets "
-                                        + "encrypt, configure the same key; if it sets verify_incoming, configure"
-                                        + " ca_file and verify_outgoing"
+                                ? "the peer closed the connection during the handshake; if the peer sets encrypt, configure the same key on this node; if the peer sets verify_incoming, configure ca_file and verify_outgoing on this node"
                                 : "the peer closed the connection after the TLS handshake; check its log "
                                         + "and verify that both nodes use the same encrypt key"
                                         + (lacksCertificate
@@ -174,7 +172,7 @@ public final class PeerDialer implements AutoCloseable {
             if (!connections.isForLocalNode(peerHandshake, protocol)
                     || !peerId.isEmpty() && !peerHandshake.from().equals(peerId)) {
                 throw new ProtocolException(
-                        "the handshake has an unexpected node ID or cluster ID: address="
+                        "the peer's handshake contains an unexpected node ID or cluster ID: address="
                                 + remoteAddress);
             }
             PeerConnection connection =

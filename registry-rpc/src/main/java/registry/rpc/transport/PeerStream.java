@@ -80,7 +80,8 @@ record PeerStream(
         }
         Session session = Handshake.accept(context, keys, in, out);
         if (session == null) {
-            throw new EOFException("the peer only probed the port");
+            throw new EOFException(
+                    "the peer only tested whether the port is reachable and did not start a session");
         }
         return session;
     }

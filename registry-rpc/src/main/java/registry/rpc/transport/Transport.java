@@ -134,8 +134,7 @@ public final class Transport implements AutoCloseable {
             Protocol protocol = protocols.get(peerHandshake.protocol());
             if (protocol == null || !connections.isForLocalNode(peerHandshake, protocol)) {
                 throw new ProtocolException(
-                        "the peer's handshake specifies an unknown protocol, or is addressed to"
-                                + " another cluster or node");
+                        "the peer requested an unknown protocol, or it intended to connect to another cluster or node");
             }
             if (role.compareTo(protocol.requiredRole()) < 0) {
                 throw new HandshakeRejectedException(

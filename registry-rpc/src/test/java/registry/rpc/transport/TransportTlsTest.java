@@ -193,7 +193,7 @@ class TransportTlsTest {
         assertRejectedWithReason(
                 dial(null, at),
                 at,
-                "if it sets verify_incoming, configure ca_file and verify_outgoing");
+                "if the peer sets verify_incoming, configure ca_file and verify_outgoing");
     }
 
     @Test

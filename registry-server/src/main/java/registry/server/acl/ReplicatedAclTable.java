@@ -198,7 +198,7 @@ public final class ReplicatedAclTable {
                     title
                             + (hasSkippedLink
                                     ? ": one of its policies or roles was not replicated"
-                                    : ": conflicts with a local object"));
+                                    : ": its name or ID conflicts with a local object"));
             return false;
         }
 

@@ -88,7 +88,7 @@ final class Bindings {
             String name = interpolate(rule.bindName(), samples);
             if (name == null || interpolate(variable(rule), samples) == null) {
                 throw ApiException.rejected(
-                        "BindName or BindVars uses a value that is not in the ClaimMappings of the auth method");
+                        "BindName or BindVars contains a ${value.NAME} placeholder whose NAME is not in the ClaimMappings of the auth method");
             }
             if (!LINK_NAME.matcher(name).matches()) {
                 throw ApiException.rejected(

@@ -57,7 +57,8 @@ final class ClaimsValidator {
         double start = Math.max(issued, notBefore);
         if (!claims.has("exp")) {
             if (start == 0) {
-                throw Denials.of("the JWT has none of the claims iat, nbf and exp");
+                throw Denials.of(
+                        "the JWT has none of the claims iat, nbf and exp; at least one is required");
             }
             expires = start + seconds(config.expirationLeeway(), DEFAULT_LEEWAY);
         } else if (start == 0) {

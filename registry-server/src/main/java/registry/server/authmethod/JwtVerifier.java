@@ -72,7 +72,7 @@ final class JwtVerifier {
                         ? staticKeys.stream().anyMatch(key -> isSignedBy(signed, key))
                         : jwks.anyMatch(signed.getHeader(), key -> isSignedBy(signed, key));
         if (!isAuthentic) {
-            throw Denials.of("no key of the auth method verifies the JWT's signature");
+            throw Denials.of("none of the auth method's keys verifies the JWT's signature");
         }
         JsonNode claims = claims(signed);
         ClaimsValidator.validate(config, claims, Instant.now());

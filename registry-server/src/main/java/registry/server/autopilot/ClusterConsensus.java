@@ -408,8 +408,7 @@ public final class ClusterConsensus implements Consensus {
                         System.nanoTime());
         if (!succession.copies().equals(copies)) {
             log.warn(
-                    "detected a peers.json recovery on a copy of a server's disk; the "
-                            + "original cluster and the recovered cluster both keep running: "
+                    "another cluster was recovered with peers.json from a copy of a server's disk; the original cluster and the recovered cluster both keep running: "
                             + "other_cluster_ids={}",
                     succession.copies());
             storage.setClonedClusterIds(succession.copies());

@@ -92,7 +92,7 @@ public final class DedupTable {
                 || id.number() < id.oldest()
                 || id.number() - id.oldest() >= RequestId.WINDOW) {
             throw ApiException.rejected(
-                    "invalid request ID: a client may have at most %d pending writes",
+                    "invalid request ID: the request number is out of range; a client may have at most %d pending writes",
                     RequestId.WINDOW);
         }
         CachedResults existing = tx.get(CLIENTS, id.client());

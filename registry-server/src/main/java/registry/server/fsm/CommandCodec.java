@@ -40,7 +40,7 @@ final class CommandCodec {
                     || BY_CODE.put(type.code(), type) != null
                     || BY_CLASS.put(type.opClass(), type) != null) {
                 throw new IllegalStateException(
-                        "another command type already uses the code or the class of " + type);
+                        "duplicate command type: the code or the class is already in use: " + type);
             }
         }
     }

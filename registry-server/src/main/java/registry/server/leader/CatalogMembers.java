@@ -157,9 +157,7 @@ public final class CatalogMembers implements MembershipView {
         if (confirmed == State.FAILED) {
             warn(
                     member,
-                    "the catalog already has this node name with a different address, and "
-                            + "that node is bound to an agent's token; if the host was reinstalled, "
-                            + "deregister the node");
+                    "a node with this name is already in the catalog with a different address and is bound to an agent's token; if the host was reinstalled, deregister the node");
         }
         return withState(member, confirmed);
     }

@@ -42,7 +42,10 @@ final class HardState implements RaftMetaStorage {
         PeerId peer = new PeerId();
         if (!name.isEmpty() && !peer.parse(name)) {
             throw new IllegalStateException(
-                    "failed to parse stored vote \"" + name + "\" of term " + term);
+                    "failed to parse the stored Raft vote: invalid candidate ID \""
+                            + name
+                            + "\" in term "
+                            + term);
         }
         vote = peer;
     }

@@ -357,7 +357,8 @@ final class RaftConnections implements AutoCloseable {
     private final class OutgoingHandler implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
-            request.reject("this connection does not accept requests");
+            request.reject(
+                    "unexpected request: only the node that opened this connection may send requests");
         }
 
         @Override
@@ -420,7 +421,8 @@ final class RaftConnections implements AutoCloseable {
                 return;
             }
             if (isRaftBlocked.getAsBoolean()) {
-                request.reject("the disk is stalled");
+                request.reject(
+                        "cannot process the Raft request because the receiving server's disk is stalled");
                 return;
             }
             Executor executor = processor.executor() == null ? workers : processor.executor();

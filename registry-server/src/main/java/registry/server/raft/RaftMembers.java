@@ -278,7 +278,9 @@ public record RaftMembers(
             throw new ApiException(ApiException.Kind.INTERNAL, change + ": " + e.getMessage(), e);
         }
         var timedOut =
-                new Status(RaftError.ETIMEDOUT, "timed out waiting for the change to be committed");
+                new Status(
+                        RaftError.ETIMEDOUT,
+                        "timed out waiting for the Raft configuration change to be committed");
         Status status =
                 done.completeOnTimeout(timedOut, CHANGE_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
         if (!status.isOk()) {

@@ -53,7 +53,7 @@ final class SnapshotDownloader extends SnapshotCopier {
         var copier = new RemoteFileCopier();
         try {
             if (!copier.init(uri, null, options)) {
-                throw new IOException("no connection to the peer");
+                throw new IOException("failed to connect to the server that provides the snapshot");
             }
             try (Session copy =
                     copier.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {

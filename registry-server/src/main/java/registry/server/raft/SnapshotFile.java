@@ -146,7 +146,9 @@ public final class SnapshotFile {
         }
         int length = in.readInt();
         if (length < 0 || length > MAX_META_BYTES) {
-            throw new IOException("invalid snapshot metadata length: " + length);
+            throw new IOException(
+                    "invalid snapshot metadata length: %d bytes, expected 0 to %d"
+                            .formatted(length, MAX_META_BYTES));
         }
         byte[] meta = in.readNBytes(length);
         try {

@@ -458,8 +458,7 @@ public final class BlockingQueries implements AutoCloseable {
             if (buffered.content() != null) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "The response exceeds 32 MB, the limit for a caller that does not "
-                                + "support streaming");
+                        "The response exceeds 32 MB and cannot be sent because the caller does not support streaming");
             }
             return buffered;
         } finally {

@@ -34,7 +34,8 @@ public final class ResponseCache {
      */
     private static final StreamingBody LARGE_BODY_PLACEHOLDER =
             out -> {
-                throw new IllegalStateException("the body of a large response is not cached");
+                throw new IllegalStateException(
+                        "cannot send a cache placeholder: the body of a large response must be generated again");
             };
 
     private final long maxEntryBytes;

@@ -261,7 +261,8 @@ public final class RpcServer implements PeerConnection.Handler {
         RemoteRead read = running(request, RpcCodec.decodeAttemptId(request.body()));
         if (read == null) {
             throw new ApiException(
-                    ApiException.Kind.INTERNAL, "rpc: no streamed response with this ID");
+                    ApiException.Kind.INTERNAL,
+                    "rpc: cannot fetch the next chunk: no streamed response with this ID is in progress");
         }
         Thread.ofVirtual().name("rpc-chunk").start(() -> request.reply(read.nextChunk()));
     }

@@ -145,7 +145,7 @@ public final class SnapshotArchive {
                 throw new IOException("checksum mismatch");
             }
             if (all.read() >= 0) {
-                throw new IOException("unexpected data after the checksum");
+                throw new IOException("the archive contains unexpected data after the checksum");
             }
             return result;
         } catch (ZipException e) {

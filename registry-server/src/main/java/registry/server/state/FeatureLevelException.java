@@ -10,7 +10,7 @@ public final class FeatureLevelException extends IOException {
 
     FeatureLevelException(int requiredLevel, int acceptedLevel) {
         super(
-                "the snapshot requires feature level %d, but only level %d is available; upgrade first"
+                "the snapshot requires feature level %d, but only level %d is available; upgrade the servers before loading this snapshot"
                         .formatted(requiredLevel, acceptedLevel));
         this.requiredLevel = requiredLevel;
     }

@@ -82,7 +82,7 @@ public record FeatureLevelGate(
                 requireSupport(level);
                 raiser.accept(new FeatureLevelOp.Raise(level));
                 logger.info(
-                        "feature level raised; servers of a lower level can no longer join: level={}",
+                        "feature level raised; servers that support only a lower level can no longer join: level={}",
                         level);
             }
         });

@@ -251,7 +251,7 @@ final class AclReplicatorTest {
         await().until(() -> status().conflicts().size() == 2);
         assertThat(status().conflicts())
                 .containsExactly(
-                        "policy \"app\": conflicts with a local object",
+                        "policy \"app\": its name or ID conflicts with a local object",
                         "token %s \"app\": one of its policies or roles was not replicated"
                                 .formatted(token.path("AccessorID").asText()));
         assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();

@@ -122,7 +122,7 @@ final class GossipSocket extends Socket {
                     admitted == null ? null : IdentityProbe.read(admitted.in());
             if (admitted == null || (probed == null && !hasConnectionHeader(admitted.in()))) {
                 throw new IOException(
-                        "the connection is a reachability probe or does not use the gossip protocol");
+                        "the peer did not start a gossip session: it only tested whether the port is reachable, or it uses another protocol");
             }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new HandshakeRejectedException(
