@@ -735,11 +735,9 @@ class MembershipProtocol {
         }
         for (MemberRecord earlier : conflicts) {
             if (update.replaces(earlier)) {
-                confirm(
-                        earlier.process(),
-                        true); // This matters only if the restart changed the node's name.
-                               // Otherwise the merge has already
-                // replaced the earlier record.
+                // This call matters only if the earlier process had a different name. Otherwise, the
+// merge has already overwritten its record.
+confirm(earlier.process(), true);
             }
         }
     }

@@ -412,10 +412,8 @@ class TransportTest {
         for (int i = 0; i < 5; i++) {
             silent.add(new Socket(address.getAddress(), address.getPort()));
         }
-        awaitConnection(
-                dial(
-                        "server")); // A later connection has succeeded, so the server has accepted
-                                    // the silent sockets.
+        // Once a later connection succeeds, the server must have accepted the silent sockets.
+awaitConnection(dial("server"));
         long later = System.nanoTime() + SECONDS.toNanos(13);
         server.connections().tick(later, later);
         for (Socket socket : silent) {
