@@ -371,8 +371,8 @@ paths:
       tags: [ui]
       summary: Read the latest change indexes
       description: |-
-        Not in Consul. Returns the index of the latest change to each part of the state. The web UI keeps one blocking
-        query on this endpoint and then reloads only the data that changed.
+        Not in Consul. Returns the index of the latest change to each part of the state. The web UI watches this
+        endpoint with a single blocking query. When an index increases, the UI reloads only that part of the state.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -682,7 +682,8 @@ paths:
       tags: [health]
       summary: List service instances with their health
       description: |-
-        Returns each instance with its node and with the checks of both. Add `?passing` to return only healthy
+        Returns one entry per instance, which contains the instance, its node, its service checks and its node's checks.
+        Add `?passing` to return only healthy
         instances.
 
         Required ACL: `node:read` and `service:read`.
@@ -906,8 +907,8 @@ paths:
       tags: [agent]
       summary: Check readiness
       description: |-
-        Reports whether the agent is ready, for readiness probes. A server is ready when it is a voter that knows the leader.
-        It must also have caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
+        Reports whether the agent is ready, for readiness probes. A server is ready when it is a voter and knows the leader.
+        The server must also have caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
         server that knows the leader. No token is required. Not in Consul.
       responses:
         '200':
@@ -1405,8 +1406,8 @@ paths:
       tags: [agent]
       summary: Run a check immediately
       description: |-
-        Not in Consul. The next scheduled run follows one interval after this run. TTL and alias checks have no
-        interval, so the request is rejected for them.
+        Not in Consul. The next scheduled run follows one interval after this run. TTL and alias checks do not
+        run periodically, so you cannot run them with this endpoint.
 
         Required ACL: `node:write` for a node check; `service:write` for a service check.
       responses:
@@ -1732,7 +1733,8 @@ paths:
       tags: [session]
       summary: Create a session
       description: |-
-        The session belongs to the agent's node unless the body names another node. An `ID` in the body is ignored.
+        By default, the session belongs to the agent's node. To use another node, set `Node` in the request body.
+        An `ID` in the body is ignored.
 
         Required ACL: `session:write`.
       parameters:
@@ -1918,7 +1920,7 @@ paths:
       tags: [txn]
       summary: Run a transaction
       description: |-
-        Applies up to 128 operations atomically. A transaction that writes can return at most 1 MiB of data. A
+        Applies up to 128 operations atomically. If a transaction contains a write, its results are limited to 1 MiB. A
         read-only transaction is handled as a read: it supports `stale` and `consistent` and is not written to the
         Raft log.
 
@@ -1992,7 +1994,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: The snapshot was restored. The body is empty unless it was a Consul snapshot.
+          description: The snapshot was restored. For a Consul snapshot, the body lists the imported and skipped entries. Otherwise, the body is empty.
           content:
             text/plain:
               schema: {type: string}
@@ -2307,8 +2309,9 @@ paths:
       tags: [operator]
       summary: List gossip encryption keys
       description: |-
-        Queries all live members, waiting at most 10 seconds, and reports how many have each key. There is no separate
-        WAN keyring: the WAN entry reports the keys of the servers in the LAN pool.
+        Queries all live members and reports how many of them have each key. The request waits at most 10 seconds for
+        their responses. There is no separate WAN keyring. The WAN entry in the response lists the keys that the
+        servers of this datacenter have in their LAN keyring.
 
         Required ACL: `keyring:read`.
       parameters:
@@ -2332,7 +2335,8 @@ paths:
       tags: [operator]
       summary: Install a gossip encryption key
       description: |-
-        Adds the key to all members. They use it only for decryption until it becomes the primary key.
+        Adds the key to all members. Members can then decrypt messages with the new key. They do not encrypt with it
+        until you make it the primary key.
 
         Required ACL: `keyring:write`.
       parameters:
@@ -2434,9 +2438,10 @@ paths:
       tags: [acl]
       summary: Read the ACL replication status
       description: |-
-        `LastSuccess` is the time at which the replicated ACLs were last known to be complete, and `SecondsAgo` is the
-        time since then. Until a new leader has reached the primary datacenter, `SecondsAgo` is the time since its
-        election. `Conflicts` lists the objects that are not replicated because they conflict with local tokens,
+        `LastSuccess` is the last time at which the local ACLs were known to be up to date with the primary datacenter.
+        `SecondsAgo` is the number of seconds since then. If the current leader has not replicated yet, `SecondsAgo` is
+        the number of seconds since that leader was elected.
+        `Conflicts` lists the objects that are not replicated because they conflict with local tokens,
         policies or roles.
       responses:
         '200':
@@ -2867,7 +2872,7 @@ paths:
       summary: List recent ACL denials
       description: |-
         Not in Consul. Returns the requests that were denied, and those that `default_policy = "deny"` would have denied.
-        The list contains the requests that the leader and this agent have recorded since they started.
+        The list combines the denials that the leader and this agent have recorded. Denials are not kept across a restart.
 
         Required ACL: `acl:read`.
       responses:
@@ -3563,8 +3568,8 @@ components:
       in: query
       allowEmptyValue: true
       description: |-
-        Allows any server to respond, provided that it has caught up with a leader since it started. The result can be
-        stale.
+        Allows any server to respond, so the result can be stale. After a server starts, it serves these reads only
+        when it has caught up with a leader.
       schema: {type: string}
     consistent:
       name: consistent
@@ -3616,7 +3621,8 @@ components:
       in: query
       allowEmptyValue: true
       description: |-
-        Returns only instances whose checks are all passing. The optional value is `true`, `1`, `false` or `0`.
+        Returns only instances whose checks are all passing. You can pass the parameter without a value, or set
+        it to `true`, `1`, `false` or `0`.
       schema: {type: string}
     recurse:
       name: recurse
@@ -3666,7 +3672,7 @@ components:
     wan:
       name: wan
       in: query
-      description: Returns the servers of all datacenters instead. A client agent returns `null`.
+      description: Lists the servers of all datacenters instead of the members of the local gossip pool. A client agent returns `null`.
       schema: {type: string}
     segment:
       name: segment
@@ -3786,7 +3792,8 @@ components:
     AclServiceIdentities:
       type: array
       description: |-
-        Service identities. Each grants the permissions to register one service and to discover other services.
+        Service identities. A service identity grants permission to register the named service and to discover other
+        services.
       items:
         type: object
         properties:
@@ -3797,7 +3804,7 @@ components:
             description: Datacenters in which the permissions apply. An empty list means all datacenters.
     AclNodeIdentities:
       type: array
-      description: Node identities. Each grants the permissions that the agent on one node needs.
+      description: Node identities. A node identity grants the permissions that an agent needs to run as the named node.
       items:
         type: object
         properties:
@@ -3834,7 +3841,7 @@ components:
         NodeIdentities: {$ref: '#/components/schemas/AclNodeIdentities'}
         TemplatedPolicies: {$ref: '#/components/schemas/AclTemplatedPolicies'}
         Local: {type: boolean, description: Whether the token is valid only in this datacenter.}
-        AuthMethod: {type: string, description: Name of the auth method whose login created the token. Cannot be changed.}
+        AuthMethod: {type: string, description: Name of the auth method that issued the token. Cannot be changed.}
         ExpirationTTL:
           type: string
           description: Lifetime of the token, from `1m` to `24h`. Accepted only when the token is created.
@@ -3852,7 +3859,7 @@ components:
         DisplayName: {type: string}
         Description: {type: string, description: A human-readable description.}
         MaxTokenTTL: {type: string, description: 'Lifetime of the tokens, from `1m` to `24h`. By default, they do not expire.'}
-        TokenLocality: {type: string, description: '`local` (the default), or `global` in the primary datacenter.'}
+        TokenLocality: {type: string, description: 'Scope of the issued tokens, either `local` (the default) or `global`. `global` is allowed only in the primary datacenter.'}
         Config: {$ref: '#/components/schemas/AclJwtConfig'}
         CreateIndex: {type: integer, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, description: Raft index of the object's last change.}
@@ -3895,7 +3902,7 @@ components:
         AuthMethod: {type: string, description: Name of the auth method. Cannot be changed.}
         Selector: {type: string, description: Filter expression on `value` and `list`. An empty selector matches every login.}
         BindType: {type: string, description: '`service`, `node`, `role`, `policy` or `templated-policy`.'}
-        BindName: {type: string, description: 'Name to bind. `${value.NAME}` is replaced by the claim in lowercase.'}
+        BindName: {type: string, description: 'Name of the identity, role or policy to attach to the token. `${value.NAME}` is replaced with the lowercase value of the JWT claim that the auth method maps to NAME.'}
         BindVars:
           type: object
           description: Variables of a templated policy. They accept the same placeholders as `BindName`.
@@ -3981,7 +3988,7 @@ components:
         InstanceCount: {type: integer}
         ChecksPassing:
           type: integer
-          description: Number of passing checks of the instances and their nodes. Each check is counted once.
+          description: Number of passing checks, including the node checks of the nodes that run an instance. Each check is counted once.
         ChecksWarning: {type: integer}
         ChecksCritical: {type: integer}
         GatewayConfig: {type: object}
@@ -4007,7 +4014,7 @@ components:
         NodeChecks:
           type: array
           items: {type: string}
-          description: IDs of node checks. The session is invalidated when one becomes critical.
+          description: IDs of node checks. The session is invalidated when any of these checks becomes critical.
         ServiceChecks:
           type: [array, 'null']
           items:
@@ -4015,7 +4022,7 @@ components:
             properties:
               ID: {type: string}
               Namespace: {type: string}
-          description: Service checks. The session is invalidated when one becomes critical.
+          description: Service checks. The session is invalidated when any of these checks becomes critical.
         CreateIndex: {type: integer, format: int64, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, format: int64, description: Raft index of the object's last change.}
     TxnOp:
@@ -4131,7 +4138,7 @@ components:
             type: object
             properties:
               ID: {type: string}
-          description: Service checks. The session is invalidated when one becomes critical.
+          description: Service checks. The session is invalidated when any of these checks becomes critical.
     PreparedQuery:
       type: object
       description: A stored service lookup that can be executed over HTTP and DNS.
@@ -4280,7 +4287,7 @@ components:
         ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     NodeServices:
       type: object
-      description: A node and its service instances by ID.
+      description: A node and a map of its service instances. The keys of the map are the instance IDs.
       properties:
         Node: {$ref: '#/components/schemas/Node'}
         Services: {type: object, additionalProperties: {$ref: '#/components/schemas/NodeService'}}
@@ -4407,14 +4414,14 @@ components:
         Services: {type: integer, description: Number of services.}
         Totals:
           type: [object, 'null']
-          description: Counts for the cluster, limited to what the token may read. `null` if the agent cannot reach a server.
+          description: Totals for the cluster. They include only the objects that the token can read. `null` if the agent cannot reach a server.
           properties:
             Instances: {type: integer, description: Number of service instances.}
             PassingInstances: {type: integer, description: Number of instances whose checks are all passing and not flapping.}
             Nodes: {type: integer, description: Number of nodes.}
             Servers: {type: integer, description: Number of Raft voters.}
             HealthyServers: {type: integer, description: Number of voters for which the summary reports no problem.}
-            FailureTolerance: {type: integer, description: Number of additional servers that can fail without a loss of quorum.}
+            FailureTolerance: {type: integer, description: Number of currently healthy servers that can fail without a loss of quorum.}
         Problems:
           type: array
           items:
@@ -4456,7 +4463,7 @@ components:
                         Number of status changes in the last minute. The value is 0 unless the check is flapping.
                     Instances: {type: array, items: {type: string}, description: IDs of the affected instances.}
                     Remediation: {type: string, description: A suggested next step. Empty if there is none.}
-                description: Up to five checks that cause the problem, ordered by the number of affected instances.
+                description: The checks that cause the problem, up to a maximum of five. They are sorted by the number of instances that they affect.
           description: The current problems, most severe first.
     HealthState:
       type: string
@@ -4472,7 +4479,7 @@ components:
         Time:
           type: string
           format: date-time
-          description: Time of the change, by the clock of the agent that observed it.
+          description: Time of the change, as reported by the agent that observed the change.
         Node: {type: string}
         CheckID:
           type: string
@@ -4480,15 +4487,15 @@ components:
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}
-        From: {type: string, description: Previous status. Empty if the check or instance was added.}
-        To: {type: string, description: New status. Empty if the check or instance was removed.}
+        From: {type: string, description: Previous status. Empty if this change added the check or instance.}
+        To: {type: string, description: New status. Empty if this change removed the check or instance.}
         Output:
           type: string
           description: First line of the check's output, truncated to 256 characters, or the reason for maintenance.
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
       type: object
-      description: A service instance with its node and the checks of both.
+      description: A service instance, its node, its service checks and its node's checks.
       required: [Node, Service, Checks]
       properties:
         Node: {$ref: '#/components/schemas/Node'}
@@ -4522,7 +4529,7 @@ components:
         Service: {$ref: '#/components/schemas/NodeService'}
         Check: {$ref: '#/components/schemas/HealthCheck'}
         Checks: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
-        SkipNodeUpdate: {type: boolean, description: Whether to leave an existing node unchanged.}
+        SkipNodeUpdate: {type: boolean, description: Whether to skip updating the node if it is already in the catalog.}
     CatalogDeregistration:
       type: object
       description: A node, service instance or check to remove from the catalog.
@@ -4626,7 +4633,7 @@ components:
           description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
-        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check becomes passing.}
+        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check enters the passing state.}
         FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
         DeregisterCriticalServiceAfter:
@@ -4674,7 +4681,7 @@ components:
           description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
-        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check becomes passing.}
+        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check enters the passing state.}
         FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
         DeregisterCriticalServiceAfter:

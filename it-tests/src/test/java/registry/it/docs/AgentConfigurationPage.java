@@ -117,8 +117,8 @@ final class AgentConfigurationPage {
                 });
         page.heading(2, "Rejected keys")
                 .paragraph(
-                        "These Consul keys request a protection or a feature that is not available."
-                                + " The agent does not start if one of them has a value other than its default.")
+                        "These Consul keys enable features that registry does not support."
+                                + " If you set one of them to a non-default value, the agent fails to start.")
                 .table(
                         reasons(settings.stream().filter(Setting::isRejected).toList()),
                         "Key",

@@ -28,9 +28,9 @@ record MetricsPage(Path repository) {
 
     private static final String AGENT_INTRODUCTION =
             """
-            The agent serves these metrics at `/v1/agent/metrics`. A metric that has the same meaning as a Consul metric has the same name.
+            The agent serves these metrics at `/v1/agent/metrics`. If Consul has an equivalent metric, registry uses Consul's name for it.
 
-            The tables show the names in the JSON and statsd formats, without the prefix `consul.` ([`telemetry.metrics_prefix`](agent-configuration.md#telemetrymetrics_prefix)).
+            The tables show each name as it appears in the JSON and statsd formats, but they omit the prefix `consul.`. You can change this prefix with [`telemetry.metrics_prefix`](agent-configuration.md#telemetrymetrics_prefix).
             The Prometheus format replaces dots and hyphens with underscores: `raft.commitTime` becomes `consul_raft_commitTime`.
             The names of gauges also contain the host name unless [`telemetry.disable_hostname`](agent-configuration.md#telemetrydisable_hostname) is set.
 

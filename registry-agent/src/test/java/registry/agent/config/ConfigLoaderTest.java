@@ -406,7 +406,7 @@ class ConfigLoaderTest {
                 "{\"check\": {\"ttl\": \"1m\"}} | failed to parse f.json: check: Missing check name",
                 "{\"check\": {\"name\": \"a\", \"ttl\": 10}} | failed to parse f.json: check.ttl: 10, expected a duration string such as \"10s\"",
                 "{\"checks\": [{\"name\": \"a\", \"tcp\": \"x\", \"interval\": \"10\"}]} | failed to parse f.json: checks[0].interval: missing unit in duration \"10\", expected a number with a unit as in \"10s\" or \"1m30s\"",
-                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: there are no checks of Windows services; remove the setting to start without it",
+                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: checks of Windows services are not supported; remove the setting to start without it",
                 "{\"check\": {\"name\": \"a\", \"script\": \"x\", \"args\": [\"y\"], \"interval\": \"1s\"}} | failed to parse f.json: check: expected \"args\" or \"script\", not both",
                 "{\"server\": \"yes\"} | failed to parse f.json: server: \"yes\", expected true or false",
                 "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 to disable it",
@@ -647,8 +647,8 @@ class ConfigLoaderTest {
                 "{\"partition\": \"x\"} | partition: there are no admin partitions",
                 "{\"segment\": \"x\"} | segment: there are no network segments",
                 "{\"default_intention_policy\": \"deny\"} | default_intention_policy: there is no service mesh",
-                "{\"acl\": {\"enabled\": true, \"msp_disable_bootstrap\": true}} | acl.msp_disable_bootstrap: access control can always be bootstrapped over HTTP",
-                "{\"auto_config\": {\"enabled\": true}} | auto_config.enabled: agents are not configured by servers"
+                "{\"acl\": {\"enabled\": true, \"msp_disable_bootstrap\": true}} | acl.msp_disable_bootstrap: bootstrapping ACLs through the HTTP API cannot be disabled",
+                "{\"auto_config\": {\"enabled\": true}} | auto_config.enabled: automatic configuration of client agents by the servers is not supported"
             })
     void rejectsUnsupportedSecuritySettings(String file, String reason) {
         assertThat(sources.file("f.json", file).loadError())
@@ -703,7 +703,7 @@ class ConfigLoaderTest {
                 "{\"connect\": {\"enabled\": true, \"ca_config\": {\"cluster_id\": \"x\"}}} | connect has no effect: there is no service mesh",
                 "{\"disable_remote_exec\": false} | disable_remote_exec has no effect: there is no remote execution",
                 "{\"connect\": {\"enabled\": true}, \"ports\": {\"grpc\": 8502, \"https\": -1}} | connect, ports.grpc have no effect: there is no service mesh",
-                "{\"auto_config\": {\"authorization\": {\"enabled\": true}}} | auto_config.authorization has no effect: agents are not configured by servers",
+                "{\"auto_config\": {\"authorization\": {\"enabled\": true}}} | auto_config.authorization has no effect: automatic configuration of client agents by the servers is not supported",
                 "{\"server_rejoin_age_max\": \"8760h\"} | server_rejoin_age_max has no effect: a server can rejoin after any amount of downtime",
                 "{\"atlas_join\": true, \"atlas_token\": \"x\"} | atlas_join, atlas_token have no effect: the Atlas service no longer exists",
                 "{\"retry_join_ec2\": {\"tag_key\": \"a\"}} | retry_join_ec2 has no effect: cloud auto-join is not supported; list the servers in retry_join",
