@@ -735,9 +735,10 @@ class MembershipProtocol {
         }
         for (MemberRecord earlier : conflicts) {
             if (update.replaces(earlier)) {
-                // This call matters only if the earlier process had a different name. Otherwise, the
-// merge has already overwritten its record.
-confirm(earlier.process(), true);
+                // This call matters only if the earlier process had a different name. Otherwise,
+                // the
+                // merge has already overwritten its record.
+                confirm(earlier.process(), true);
             }
         }
     }

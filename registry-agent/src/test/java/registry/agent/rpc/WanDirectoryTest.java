@@ -86,7 +86,7 @@ class WanDirectoryTest {
                             others,
                             ServerRoutes::find);
             transport.serve(rpc.service());
-transport.serve(rpc.wanService(datacenter, this::self));
+            transport.serve(rpc.wanService(datacenter, this::self));
             closeLater(this);
         }
 

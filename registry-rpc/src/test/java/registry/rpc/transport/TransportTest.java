@@ -413,7 +413,7 @@ class TransportTest {
             silent.add(new Socket(address.getAddress(), address.getPort()));
         }
         // Once a later connection succeeds, the server must have accepted the silent sockets.
-awaitConnection(dial("server"));
+        awaitConnection(dial("server"));
         long later = System.nanoTime() + SECONDS.toNanos(13);
         server.connections().tick(later, later);
         for (Socket socket : silent) {
