@@ -68,7 +68,7 @@ public interface Consensus extends AutoCloseable {
 
     /**
      * Returns whether this server is the leader, has applied an entry of its current term, and has
-     * heard from a quorum within an election timeout.
+     * heard from a quorum within three election timeouts.
      */
     boolean isReadyLeader();
 
@@ -80,8 +80,9 @@ public interface Consensus extends AutoCloseable {
 
     /**
      * Returns an upper bound for the age of the local state, in milliseconds. The result is 0 on a
-     * {@linkplain #isReadyLeader ready leader}, and {@link #NEVER} until this process has caught up
-     * with a leader. Any state that is read after this call is at least that recent.
+     * leader that has heard from a quorum within one election timeout. It is {@link #NEVER} until
+     * this process has caught up with a leader. Any state that is read after this call is at least
+     * that recent.
      */
     long lastContactMillis();
 

@@ -280,11 +280,11 @@ public final class JraftNode implements AutoCloseable {
 
     private boolean markCurrentIfLeader() {
         long now = System.nanoTime();
-        boolean isReadyLeader = isReadyLeader();
-        if (isReadyLeader) {
+        boolean isCurrent = isReadyLeader() && (fsm.isSoleVoter() || members.holdsLease());
+        if (isCurrent) {
             stateAge.markCurrent(now);
         }
-        return isReadyLeader;
+        return isCurrent;
     }
 
     public boolean isLeader() {

@@ -39,10 +39,9 @@ public record RaftMembers(
         RaftListener listener) {
     /**
      * The number of election timeouts that a leader waits for a quorum to respond before it steps
-     * down. After the first timeout, the leader already stops serving consistent reads, and the
-     * other servers may elect a new leader. Stepping down is delayed because the responses may only
-     * be late, for example on an overloaded host. Waiting for late responses is faster than holding
-     * an election on such a host.
+     * down. After the first timeout, the other servers may already elect a new leader. Stepping
+     * down is delayed because the responses may only be late, for example on an overloaded host.
+     * Waiting for late responses is faster than holding an election on such a host.
      */
     private static final int STEP_DOWN_TIMEOUT_FACTOR = 3;
 
@@ -217,9 +216,25 @@ public record RaftMembers(
         return node.query(peers, List.of()).stream().map(PeerId::getIp).collect(Collectors.toSet());
     }
 
-    /** Returns whether this server is the leader and a quorum responds to its heartbeats. */
-    boolean hasQuorumContact() {
+    /**
+     * Returns whether this server is the leader and a quorum has responded to a request that was
+     * sent within the last election timeout. No other server can have become the leader in that
+     * time.
+     */
+    boolean holdsLease() {
         return node.query(() -> node.listAlivePeers().size() > node.listPeers().size() / 2, false);
+    }
+
+    /**
+     * Returns whether this server is the leader and has not yet waited long enough for a quorum to
+     * step down. The quorum's responses may be too late for the {@linkplain #holdsLease lease}, for
+     * example on a slow link. Such a leader still commits writes and is not replaced, so it must
+     * also serve reads.
+     */
+    boolean hasQuorumContact() {
+        return holdsLease()
+                || node.query(this::millisSinceQuorumContact, Long.MAX_VALUE)
+                        <= STEP_DOWN_TIMEOUT_FACTOR * JraftOptions.electionTimeoutMillis(config);
     }
 
     /**
@@ -229,25 +244,34 @@ public record RaftMembers(
      * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts (including backoff).
      */
     boolean shouldCheckQuorum() {
-        long[] lastContactMillis;
+        long quorumContactMillis;
         try {
-            lastContactMillis =
-                    node.listPeers().stream()
-                            .mapToLong(this::millisSinceLastContact)
-                            .sorted()
-                            .toArray();
+            quorumContactMillis = millisSinceQuorumContact();
+            if (node.listPeers().size() > 1) {
+                listener.quorumChecked(quorumContactMillis);
+            }
         } catch (IllegalStateException noLongerLeader) {
             return true;
-        }
-        long quorumContactMillis = lastContactMillis[lastContactMillis.length / 2];
-        if (lastContactMillis.length > 1) {
-            listener.quorumChecked(quorumContactMillis);
         }
         int timeoutMillis = JraftOptions.electionTimeoutMillis(config);
         int stepDownFactor =
                 STEP_DOWN_TIMEOUT_FACTOR * RaftTimers.factor(node.getNodeId().toString());
         return quorumContactMillis <= timeoutMillis / 2
                 || quorumContactMillis > stepDownFactor * timeoutMillis;
+    }
+
+    /**
+     * Returns the age of the most recent request to which a quorum has responded.
+     *
+     * @throws IllegalStateException if this server is not the leader
+     */
+    private long millisSinceQuorumContact() {
+        long[] lastContactMillis =
+                node.listPeers().stream()
+                        .mapToLong(this::millisSinceLastContact)
+                        .sorted()
+                        .toArray();
+        return lastContactMillis[lastContactMillis.length / 2];
     }
 
     private long millisSinceLastContact(PeerId voter) {

@@ -11,7 +11,7 @@ import registry.server.state.FeatureLevels;
  */
 public interface StateMachine {
     /**
-     * An immutable view of the state, which another thread can write while further commands are
+     * An immutable view of the state, which another thread can serialize while further commands are
      * applied.
      */
     interface Snapshot {

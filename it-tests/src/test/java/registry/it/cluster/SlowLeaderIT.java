@@ -1,0 +1,54 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import registry.it.Cluster;
+import registry.it.Node;
+import registry.it.NodeLogs;
+
+/** Verifies that a leader that still commits writes over a slow link also serves reads. */
+@ExtendWith(NodeLogs.class)
+final class SlowLeaderIT {
+    /**
+     * The latency in each direction. A round trip takes longer than the election timeout of 500 ms,
+     * but not long enough for the leader to step down.
+     */
+    private static final Duration LATENCY = Duration.ofMillis(260);
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    @Test
+    void servesReadsWhenRoundTripExceedsElectionTimeout() throws Exception {
+        try (Cluster cluster = Cluster.of(3).start()) {
+            Assumptions.assumeTrue(cluster.hasNetwork());
+            Node leader = cluster.awaitLeader();
+            List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
+            // Continuous writes keep the followers from starting an election.
+            try (var writes = new DurabilityWorkload(agents, Duration.ofMillis(20))) {
+                writes.start();
+                await().atMost(TIMEOUT).until(() -> writes.count() > 0);
+                cluster.delay(leader, LATENCY);
+                assertThat(
+                                leader.client()
+                                        .put("/v1/kv/key", "value".getBytes(UTF_8), TIMEOUT)
+                                        .text())
+                        .isEqualTo("true");
+
+                for (Node node : cluster.nodes()) {
+                    assertThat(node.client().get("/v1/kv/key?raw", TIMEOUT).text())
+                            .as("read on %s", node)
+                            .isEqualTo("value");
+                }
+                cluster.heal();
+            }
+        }
+    }
+}
