@@ -93,7 +93,9 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     private static byte[] readSmallFile(InputStream content, String name, long size)
             throws IOException {
         if (size > MAX_SMALL_FILE_BYTES) {
-            throw new IOException("not a Consul snapshot: %s is too large".formatted(name));
+            throw new IOException(
+                    "not a Consul snapshot: %s is %d bytes, but the limit is %d"
+                            .formatted(name, size, MAX_SMALL_FILE_BYTES));
         }
         return content.readAllBytes();
     }

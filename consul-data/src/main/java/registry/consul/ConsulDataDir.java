@@ -148,7 +148,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
                         }
                         if (index > next[0]) {
                             throw new IOException(
-                                    "entries %d to %d of Consul's log are missing"
+                                    "entries %d to %d of Consul's Raft log are missing"
                                             .formatted(next[0], index - 1));
                         }
                         next[0]++;

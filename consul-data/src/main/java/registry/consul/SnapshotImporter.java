@@ -54,7 +54,8 @@ final class SnapshotImporter {
     /** Imports a row, or counts it as skipped. */
     void add(int type, JsonNode row) throws IOException {
         if (isForeign(row) || isForeign(row.path("Service")) || isForeign(row.path("Check"))) {
-            ImportReport.count(skipped, "rows of other namespaces, partitions or peers");
+            ImportReport.count(
+                    skipped, "rows from non-default namespaces or partitions, or from peers");
             return;
         }
         try {

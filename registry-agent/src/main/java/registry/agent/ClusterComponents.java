@@ -130,8 +130,10 @@ final class ClusterComponents {
     private String replicationToken(NodeStorage storage) {
         if (!config.rpcTls().verifyOutgoing() && !storage.keyring.isStrict()) {
             throw ApiException.rejected(
-                    "cannot send acl.tokens.replication over an unauthenticated connection;"
-                            + " set encrypt or verify_outgoing");
+                    "cannot send acl.tokens.replication over an unauthenticated connection; "
+                            + "on this server, either enable verify_outgoing, or set encrypt "
+                            + "with both encrypt_verify_incoming and encrypt_verify_outgoing "
+                            + "enabled");
         }
         return storage.tokens.secret(AgentTokenType.REPLICATION);
     }

@@ -104,8 +104,8 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
                 Path unit = target.resolve("consul.service");
                 if (Files.exists(unit) && !startsRegistry(unit)) {
                     return Optional.of(
-                            "Consul is enabled and will start instead of registry at the next boot;"
-                                    + " run: systemctl disable consul");
+                            "consul.service is enabled, so Consul may start instead of "
+                                    + "registry at the next boot; run: systemctl disable consul");
                 }
             }
         } catch (IOException e) {

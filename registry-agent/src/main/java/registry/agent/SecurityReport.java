@@ -28,15 +28,19 @@ final class SecurityReport {
             warnAboutAcls(config, admission, aclEnabled);
             if (aclEnabled && !keyring.isStrict()) {
                 log.warn(
-                        "gossip is not encrypted, so other agents need a token to register their nodes; set encrypt, or acl.tokens.agent on each agent");
+                        "this server does not enforce gossip encryption, so other agents "
+                                + "need a token to register their nodes; either set "
+                                + "acl.tokens.agent on each agent, or set encrypt with both "
+                                + "encrypt_verify_incoming and encrypt_verify_outgoing enabled");
             }
         }
         if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
             log.warn(
-                    "primary_datacenter is set without verify_server_hostname, so any host "
-                            + "with a certificate or the gossip key can pose as a server at a "
-                            + "retry_join_wan address and receive the ACL replication token (acl.tokens.replication); set "
-                            + "verify_server_hostname");
+                    "primary_datacenter is set without verify_server_hostname, so a host "
+                            + "with a client certificate or the gossip key may be able to pose "
+                            + "as a server at a retry_join_wan address and obtain "
+                            + "acl.tokens.replication; enable verify_server_hostname on this "
+                            + "server");
         }
     }
 
@@ -61,7 +65,9 @@ final class SecurityReport {
                 aclEnabled && config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
         if (!deniesByDefault && admission.roleWithoutCertificate(Port.RPC, false) == Role.CLIENT) {
             log.warn(
-                    "auto_encrypt.allow_tls lets unauthenticated peers read and write all data; set encrypt, or enable ACLs with default_policy \"deny\": port={}",
+                    "auto_encrypt.allow_tls lets unauthenticated peers read and write all "
+                            + "data; either set encrypt with encrypt_verify_incoming enabled, "
+                            + "or enable ACLs with default_policy \"deny\": port={}",
                     config.ports().server());
         }
         if (aclEnabled

@@ -92,7 +92,8 @@ final class AclCommands {
                 all -> {
                     if (all.isEmpty()) {
                         terminal.printError(
-                                "No requests have been denied since the agent started.");
+                                "Neither this agent nor the current leader has "
+                                        + "recorded an ACL denial since it started.");
                         return;
                     }
                     var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");
@@ -149,14 +150,16 @@ final class AclCommands {
         List<String> args = flags.arguments();
         if (args.isEmpty() || args.size() > 2) {
             throw CommandException.usageError(
-                    "Expected RESOURCE:ACCESS and an optional name, such as service:write web");
+                    "Expected RESOURCE:ACCESS and an optional resource name. Example: "
+                            + "service:write web");
         }
         Permission permission =
                 parsePermission(args.getFirst(), args.size() == 2 ? args.get(1) : "");
         boolean hasTokenId = flags.isGiven("id") || flags.isGiven("accessor-id");
         String errorPrefix =
-                "Error reading the token given by "
-                        + (hasTokenId ? "-id" : "-token or CONSUL_HTTP_TOKEN");
+                hasTokenId
+                        ? "Error reading the token given by -id or -accessor-id"
+                        : "Error reading the current token";
         String id = hasTokenId ? AclKind.TOKEN.resolveId(flags, agent, errorPrefix) : "self";
         JsonNode token =
                 agent.getJson(

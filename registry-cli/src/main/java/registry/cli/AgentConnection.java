@@ -300,7 +300,7 @@ final class AgentConnection implements AutoCloseable {
     }
 
     private String missingTokenHint() {
-        return isAnonymous ? " (no token was sent): set CONSUL_HTTP_TOKEN or use -token" : "";
+        return isAnonymous ? ". No token was sent; set CONSUL_HTTP_TOKEN or use -token." : "";
     }
 
     /**

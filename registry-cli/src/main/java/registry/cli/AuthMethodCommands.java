@@ -209,7 +209,8 @@ final class AuthMethodCommands {
                 body.set("Config", Json.tree(terminal.data(flags.get("config"))));
             } catch (UncheckedIOException e) {
                 throw new CommandException(
-                        "Invalid -config: expected JSON, @FILE or -: " + e.getMessage());
+                        "The -config value, file or standard input is not valid JSON: "
+                                + e.getMessage());
             }
         }
         return body;

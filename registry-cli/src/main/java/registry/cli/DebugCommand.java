@@ -47,7 +47,7 @@ final class DebugCommand {
             throw invalid("interval must be longer than 5s");
         }
         if (interval.compareTo(duration) > 0) {
-            throw invalid("interval must be shorter than the duration");
+            throw invalid("interval must not be longer than the duration");
         }
         String name = flags.get("output", "registry-debug-" + Instant.now().getEpochSecond());
         Path file = Path.of(name + ".zip");

@@ -27,8 +27,8 @@ final class LockCommand {
     private static final int CHILD_FAILED = 2;
     private static final String LOCK_LOST_MESSAGE = "Lock lost, killing child";
     private static final String RENEWAL_OVERDUE_MESSAGE =
-            ("The session was not renewed for %d s and another client may acquire "
-                            + "the lock, killing child")
+            ("The session was not renewed for %d s, so another client may acquire "
+                            + "the lock. Killing the child process.")
                     .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds());
 
     /** The reason for terminating the child early, or null if there is none. */

@@ -320,7 +320,7 @@ public final class Main {
             return 1;
         } catch (OutOfMemoryError e) {
             terminal.printError(
-                    "Error: the response does not fit in memory. Narrow the query, for "
+                    "Error: this command ran out of memory. If you ran a query, narrow it, for "
                             + "example with a longer prefix or a filter.");
             return 1;
         } catch (InterruptedException e) {

@@ -34,7 +34,8 @@ final class ServicesCommands {
         }
         if (hasServiceFlags && !flags.arguments().isEmpty()) {
             throw new CommandException(
-                    "Service registration requires arguments or -name, but not both.");
+                    "Service registration accepts either definition files or service flags "
+                            + "(such as -name and -port), but not both.");
         }
         List<JsonNode> bodies = new ArrayList<>();
         if (hasServiceFlags) {

@@ -40,7 +40,7 @@ final class SessionCommands {
     static void destroy(Flags flags, Terminal terminal, AgentConnection agent) {
         String id = flags.argument();
         if (id.isEmpty()) {
-            throw CommandException.usageError("The ID of a session must be specified.");
+            throw CommandException.usageError("A session ID must be specified.");
         }
         String path = UrlQuery.path("/v1/session/destroy/", id);
         agent.call("Error destroying the session", "PUT", path, new UrlQuery());

@@ -56,9 +56,9 @@ final class CheckCommand {
         if (config.haproxy().masterSocket() == null
                 && config.services().stream().anyMatch(ServiceConfig::singleWriter)) {
             System.err.printf(
-                    "%s: warning: single_writer cannot close connections in old HAProxy "
-                            + "workers; set haproxy.master_socket or use \"registry-haproxy run "
-                            + "-exec\"%n",
+                    "%s: warning: without a master socket, single_writer cannot close "
+                            + "connections in old HAProxy workers; set haproxy.master_socket "
+                            + "or use \"registry-haproxy run -exec\"%n",
                     file);
         }
         boolean hasRuleFilters = baseConfig.publish().stream().anyMatch(rule -> rule.has("filter"));

@@ -249,7 +249,9 @@ public final class CheckScheduler {
                 return CheckResult.warning(result.output());
             }
             log.debug(
-                    "check status is unchanged because there are too few consecutive successes or failures: check={} status={} successes={} failures={}",
+                    "check status is unchanged because there are too few consecutive "
+                            + "successes or failures: check={} latest_result={} successes={} "
+                            + "failures={}",
                     definition.id(),
                     result.status(),
                     successes,

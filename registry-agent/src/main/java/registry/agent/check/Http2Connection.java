@@ -289,7 +289,7 @@ final class Http2Connection implements AutoCloseable {
     static String reason(IOException e) {
         return switch (e) {
             case InterruptedIOException _ -> "context deadline exceeded";
-            case EOFException _ -> "the server closed the connection without responding";
+            case EOFException _ -> "the server closed the connection without a full response";
             default -> String.valueOf(e.getMessage());
         };
     }

@@ -90,7 +90,8 @@ record AddressTemplate(String key, HostDefaults host) {
             if (text != null) {
                 throw templateError(
                         String.join(" ", step),
-                        "the previous function returns a string, so it must be the last function in the pipeline");
+                        "no function can follow one that returns a string, such as attr, "
+                                + "join or GetPrivateIP");
             }
             if (addresses == null) {
                 addresses = source(step);

@@ -172,8 +172,8 @@ record ConfigBinder(
         servers.addAll(addresses.join("retry_join_wan"));
         if (!server && !servers.isEmpty()) {
             warnings.accept(
-                    "retry_join_wan has no effect on a client agent: only servers connect "
-                            + "to other datacenters");
+                    "retry_join_wan and start_join_wan have no effect on a client agent: "
+                            + "only servers connect to other datacenters");
             servers.clear();
         }
         return new AgentConfig.Wan(
@@ -290,8 +290,8 @@ record ConfigBinder(
                         ports.getPort("server"));
         throwIf(
                 bound.serfLan() < 0 || (server && bound.server() < 0),
-                "ports.serf_lan and ports.server cannot be disabled, because other "
-                        + "agents connect to them");
+                "ports.%s cannot be disabled, because other agents connect to this port",
+                bound.serfLan() < 0 ? "serf_lan" : "server");
         if (!settings.has("addresses")) {
             requireDifferentPorts("ports.dns", bound.dns(), "ports.http", bound.http());
             requireDifferentPorts("ports.http", bound.http(), "ports.https", bound.https());

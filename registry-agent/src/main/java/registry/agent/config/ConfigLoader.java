@@ -177,10 +177,11 @@ public final class ConfigLoader {
         boolean hasPlainHttp = config.ports().http() > 0 && !config.http().addresses().isEmpty();
         (hasPlainHttp ? warnings : errors)
                 .add(
-                        "HTTPS has no certificate and rejects all clients: auto_encrypt does "
-                                + "not issue HTTPS certificates. Create one with \"registry tls cert "
-                                + "create -client\" and set cert_file and key_file. To use plain HTTP "
-                                + "instead, set ports.https to -1 and use ports.http");
+                        "HTTPS has no certificate and rejects all clients. Create a "
+                                + "certificate with \"registry tls cert create -client\" and "
+                                + "set cert_file and key_file; auto_encrypt does not issue "
+                                + "HTTPS certificates. To use plain HTTP instead, set "
+                                + "ports.https to -1 and use ports.http");
     }
 
     private void readAll() {

@@ -42,10 +42,16 @@ record TlsBinder(Settings settings) {
         boolean listens = settings.getBoolean("server") || !autoEncrypt;
         throwIf(
                 listens && tls.verifyIncoming() && (tls.ca() == null || tls.certificate() == null),
-                "verify_incoming set, and no CA certificate (ca_file) or no cert/key pair (cert_file, key_file) provided!");
+                "verify_incoming set for RPC, but this node is missing required settings: %s",
+                tls.ca() != null
+                        ? "cert_file, key_file"
+                        : tls.certificate() != null ? "ca_file" : "ca_file, cert_file, key_file");
         throwIf(
                 tls.verifyOutgoing() && tls.ca() == null,
-                "verify_outgoing set, and no CA certificate (ca_file) provided!");
+                "verify_outgoing set%s, but this node has no CA certificate: set ca_file",
+                hostname
+                        ? " (implied by verify_server_hostname)"
+                        : autoEncrypt ? " (implied by auto_encrypt.tls)" : "");
         return tls;
     }
 
@@ -70,7 +76,7 @@ record TlsBinder(Settings settings) {
                         + "and set ports.http to -1 when all clients use HTTPS");
         throwIf(
                 !addresses.isEmpty() && https.verifyIncoming() && https.files().ca() == null,
-                "verify_incoming_https set, and no CA certificate (ca_file) provided!");
+                "verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file");
         return https;
     }
 
@@ -88,7 +94,8 @@ record TlsBinder(Settings settings) {
     private static void requirePair(@Nullable Object certificate, @Nullable Object key) {
         throwIf(
                 (certificate == null) != (key == null),
-                "cert_file and key_file must be set together");
+                "cert_file and key_file must be set together, but %s is missing",
+                key == null ? "key_file" : "cert_file");
     }
 
     private @Nullable Path ca(String protocol) {

@@ -17,7 +17,7 @@ sealed interface ValueType {
         TEXTS("a list of strings"),
         TEXT_MAP("an object of strings"),
         /** A map from names to lists of strings, such as HTTP headers. */
-        TEXTS_MAP("an object of lists of strings"),
+        TEXTS_MAP("an object whose values are lists of strings"),
         /**
          * A value of any type. This type is used for settings that are ignored or are validated by
          * other code.

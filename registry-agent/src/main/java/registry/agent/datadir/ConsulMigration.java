@@ -185,8 +185,10 @@ public final class ConsulMigration {
             List<String> servers = state.meta().servers();
             if (servers.size() > 1) {
                 log.warn(
-                        "importing state from one of several Consul servers; another server may have newer writes. To compare the servers, run \"registry snapshot inspect "
-                                + "DATA_DIR\" on each server: servers={}",
+                        "importing state from one of several Consul servers; another server may "
+                                + "have newer writes. To compare the servers, run "
+                                + "\"registry snapshot inspect DATA_DIR\" on each server: "
+                                + "server_count={}",
                         servers.size());
             }
             imported = state.convert(config.node().datacenter());
@@ -270,8 +272,8 @@ public final class ConsulMigration {
             lastEntry = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
-                "Consul server state was NOT imported because this server is not the "
-                        + "only server: path={} last_entry=\"{}\". "
+                "Consul server state was NOT imported because this server is not bootstrapped as "
+                        + "the only server: path={} last_entry=\"{}\". "
                         + "To import the state, compare last_entry on all servers. On the server "
                         + "with the highest term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),

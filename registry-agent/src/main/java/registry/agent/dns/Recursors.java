@@ -170,7 +170,8 @@ final class Recursors {
                 return answer;
             }
             log.debug(
-                    "recursor returned an unusable response: address={} rcode={}",
+                    "recursor returned an error or a response that does not match the query: "
+                            + "address={} rcode={}",
                     address,
                     Rcode.string(rcode));
         } catch (IOException | RuntimeException e) {

@@ -188,7 +188,7 @@ final class GossipEventLoop extends Protocol {
         } catch (RuntimeException e) {
             queueSpace.release(bytes);
             log.warn(
-                    "failed to decode gossip message: from=%s bytes=%d error=%s",
+                    "failed to decode gossip message: sender_process_id=%s bytes=%d error=%s",
                     from, message.getLength(), e.getClass().getSimpleName());
         }
         return null;

@@ -318,8 +318,9 @@ public final class GossipMembership implements Membership {
                         // As in Consul, a node that is one of its own join addresses has joined.
                         if (!nameConflict.hasMetOthers() && !seeds.includesSelf()) {
                             fatal.complete(
-                                    "max join retry exhausted: no retry_join address responded; check the "
-                                            + "addresses or increase retry_max");
+                                    "max join retry exhausted: could not join any retry_join "
+                                            + "address; check the addresses, datacenter and "
+                                            + "encrypt settings, or increase retry_max");
                         }
                     },
                     options.retryInterval().toMillis() * options.retryMax());
@@ -367,7 +368,9 @@ public final class GossipMembership implements Membership {
             config.keyring().confirm();
         } catch (IOException e) {
             log.warn(
-                    "failed to delete the marker file that flags the keyring as provisional until the first successful join: error=\"{}\"",
+                    "failed to delete the keyring's .provisional file; while that file exists, a "
+                            + "restart replaces the saved gossip key with the encrypt setting: "
+                            + "error=\"{}\"",
                     DurableFiles.explain(e));
         }
     }

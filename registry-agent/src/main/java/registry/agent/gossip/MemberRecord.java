@@ -205,8 +205,8 @@ record MemberRecord(
     /** Returns the error message for a node that tries to use this member's name or node ID. */
     String nameConflictMessage() {
         return ("node name or node ID is already in use by live member \"%s\" (node ID "
-                        + "%s) at %s:%d; choose a different -node and -node-id, or stop that "
-                        + "agent")
+                        + "%s) at %s:%d; give this agent a unique -node and -node-id, or stop "
+                        + "the other agent")
                 .formatted(name, id, address, port);
     }
 

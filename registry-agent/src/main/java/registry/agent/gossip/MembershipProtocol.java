@@ -576,7 +576,8 @@ class MembershipProtocol {
     private void onFailure(ProbeTarget peer) {
         node.log(
                 Level.INFO,
-                "gossip member is unresponsive: node=%s address=%s silent_millis=%d refused=%b",
+                "gossip member is unresponsive: node=%s address=%s silent_millis=%d "
+                        + "connection_refused=%b",
                 peer.name,
                 peer.address,
                 clock.now() - peer.aliveAt,
@@ -754,7 +755,8 @@ class MembershipProtocol {
                 || !update.isLive()) {
             if (node.prepareRefutation(update)) {
                 log.debug(
-                        "refuting gossip update that misreports the local node: state={} incarnation={} version={}",
+                        "refuting incorrect gossip about the local node: reported_state={} "
+                                + "reported_incarnation={} reported_version={}",
                         update.state(),
                         update.incarnation(),
                         update.version());

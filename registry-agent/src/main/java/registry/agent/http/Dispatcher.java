@@ -117,7 +117,8 @@ final class Dispatcher {
         if (unknownTokenLog.allows("")) {
             InetAddress client = request.client();
             LOG.warn(
-                    "rejected requests with unknown ACL tokens: address={} path={} count={}",
+                    "rejected request with an unknown ACL token: address={} path={} "
+                            + "agent_total_since_start={}",
                     client == null ? "" : client.getHostAddress(),
                     request.path(),
                     count);

@@ -265,8 +265,9 @@ final class CatalogSync implements AutoCloseable {
                 && warningLimiter.allows(apiError.text())) {
             log.warn(
                     apiError.kind() == ApiException.Kind.FORBIDDEN
-                            ? "anti-entropy sync denied; enable gossip encryption or set "
-                                    + "acl.tokens.agent so that this agent can register: error=\"{}\""
+                            ? "anti-entropy sync denied by ACLs; set acl.tokens.agent "
+                                    + "to a valid token that has the node identity of this "
+                                    + "node: error=\"{}\""
                             : "anti-entropy sync failed, will retry: error=\"{}\"",
                     apiError.text());
         }
@@ -527,8 +528,10 @@ final class CatalogSync implements AutoCloseable {
                         : e.text();
         if (!reason.equals(rejections.put(group, reason))) {
             log.warn(
-                    "catalog rejected a change, will retry: service=\"{}\" error=\"{}\"",
-                    group,
+                    "catalog rejected a change, will retry: {} error=\"{}\"",
+                    group.equals(LocalTables.NODE)
+                            ? "node=\"" + localTables.node().node() + "\""
+                            : "service=\"" + group + "\"",
                     e.text());
             rejectionListener.accept(rejections);
         }
@@ -618,7 +621,9 @@ final class CatalogSync implements AutoCloseable {
                     throw e;
                 }
                 log.warn(
-                        "failed to update node in catalog because permission was denied: error=\"{}\"",
+                        "failed to update node in catalog; set acl.tokens.agent to a "
+                                + "valid token that has the node identity of this node: "
+                                + "error=\"{}\"",
                         e.text());
             }
             withNode = false;

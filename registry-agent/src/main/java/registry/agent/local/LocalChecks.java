@@ -151,7 +151,8 @@ final class LocalChecks implements AutoCloseable {
         String originalId = CheckIds.originalId(check.definition);
         if (!originalId.equals(check.id())) {
             log.warn(
-                    "check ID is already in use, so the check was registered under a qualified ID: check={} id={}",
+                    "check ID is already in use, so the check was registered under a "
+                            + "different ID: requested_id={} assigned_id={}",
                     originalId,
                     check.id());
         }

@@ -273,8 +273,9 @@ public final class LocalState implements AutoCloseable {
         HeapMonitor heap = HeapMonitor.ofProcess();
         if (heap.checkExceeds(heap.max() / 8 * 7)) {
             throw ApiException.rejected(
-                    "cannot register more services or checks: the agent's heap is nearly "
-                            + "full; deregister some, or set %s",
+                    "cannot register more services or checks: the agent's heap is "
+                            + "nearly full; deregister unused services or checks, or restart "
+                            + "the agent with %s",
                     HeapMonitor.setting(2 * heap.max()));
         }
     }

@@ -203,9 +203,12 @@ public final class ClusterBinding implements AutoCloseable {
                         ? ("this agent has not selected a cluster: %s. Set retry_join to the "
                                         + "servers of a single cluster")
                                 .formatted(others)
-                        : ("this agent belongs to cluster %s, whose servers do not respond. Other servers respond, but %s. To move this agent to the other cluster, run \"registry leave\" "
-                                        + "and start it again with retry_join set to the servers of the other "
-                                        + "cluster")
+                        : ("this agent belongs to cluster %s, whose servers do not "
+                                        + "respond. Only servers of other clusters respond: %s. "
+                                        + "To move this agent to another cluster, run "
+                                        + "\"registry leave\", "
+                                        + "set retry_join to the servers of that cluster, and "
+                                        + "start the agent again")
                                 .formatted(localClusterId, others));
     }
 

@@ -100,9 +100,9 @@ final class RemoteDatacenterClient extends RpcClient {
             // gossip.
             if (servers().size() < peers().size()) {
                 LOG.warn(
-                        "retry_join_wan does not list all servers of a datacenter; add the "
-                                + "missing servers to keep it reachable when the listed ones fail: "
-                                + "listed={} servers={} datacenter={}",
+                        "some servers of a remote datacenter have not been "
+                                + "discovered; list all of them in retry_join_wan so that "
+                                + "requests can fail over: discovered={} total={} datacenter={}",
                         servers().size(),
                         peers().size(),
                         datacenter);

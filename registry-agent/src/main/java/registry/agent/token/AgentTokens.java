@@ -78,7 +78,10 @@ public final class AgentTokens {
                         loaded.put(type, secret);
                         if (!configured.getOrDefault(type, "").isEmpty()) {
                             log.warn(
-                                    "the configured token is overridden by a persisted token that was set through the HTTP API: type={}",
+                                    "ignoring a token in the configuration because a "
+                                            + "token of the same type was set through the HTTP "
+                                            + "API; to use the configured token, set an empty "
+                                            + "token through the API: type={}",
                                     type);
                         }
                     });

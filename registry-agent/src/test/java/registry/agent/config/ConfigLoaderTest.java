@@ -601,7 +601,7 @@ class ConfigLoaderTest {
                 "{\"serf_lan_allowed_cidrs\": [\"10.0.0.0/40\"]} | serf_lan_allowed_cidrs: invalid CIDR address: 10.0.0.0/40",
                 "{\"encrypt\": \"no key\"} | encrypt has invalid key: illegal base64 data",
                 "{\"ports\": {\"http\": 8600}} | ports.dns and ports.http are both 8600",
-                "{\"ports\": {\"serf_lan\": 0}} | ports.serf_lan and ports.server cannot be disabled, because other agents connect to them",
+                "{\"ports\": {\"serf_lan\": 0}} | ports.serf_lan cannot be disabled, because other agents connect to this port",
                 "{\"retry_interval\": \"-1s\"} | retry_interval must be >= 0s, is -1s"
             })
     void rejectsInvalidAndConflictingSettings(String flags, String expectedError) {
@@ -806,7 +806,7 @@ class ConfigLoaderTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "{\"ports\": {\"https\": 1}, \"verify_incoming_https\": true} | verify_incoming_https set, and no CA certificate (ca_file) provided!",
+                "{\"ports\": {\"https\": 1}, \"verify_incoming_https\": true} | verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file",
                 "{\"ports\": {\"https\": 1}, \"tls\": {\"https\": {\"key_file\": \"/k\"}}} | cert_file and key_file must be set together",
                 "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500",
                 "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": Unix sockets are supported only for plain HTTP, in addresses.http"

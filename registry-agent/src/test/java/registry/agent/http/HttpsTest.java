@@ -142,10 +142,10 @@ class HttpsTest {
                 "server    ~          ~ client   ~   ~ .*signed by unknown authority: specify the agent's CA certificate with -ca-file",
                 "elsewhere ~ ca       ~ client   ~   ~ .*certificate is not valid for 127.0.0.1: .* set -tls-server-name",
                 "server    ~ ca       ~ client   ~ x ~ .*certificate is not valid for x: .* set -tls-server-name",
-                "expired   ~ ca       ~ client   ~   ~ .*certificate has expired; renew the agent's certificate.*",
-                "          ~ ca       ~ client   ~   ~ .*(the agent has no certificate|the agent may have rejected).*",
+                "expired   ~ ca       ~ client   ~   ~ .*certificate has expired .*; renew the agent's certificate.*",
+                "          ~ ca       ~ client   ~   ~ .*(check that the agent has a certificate|the agent may have rejected).*",
                 "server    ~ ca       ~          ~   ~ .*the agent requires a client certificate.*set -client-cert and -client-key.*",
-                "server    ~ ca       ~ stranger ~   ~ .*the agent (rejected|may have rejected) the certificate in -client-cert: .*stranger.pem.*",
+                "server    ~ ca       ~ stranger ~   ~ .*the agent (rejected the connection .*; check that|may have rejected) the certificate in -client-cert: .*stranger.pem.*",
                 "server    ~ ca       ~ expired  ~   ~ -client-cert: .*expired.pem: the certificate expired at .*"
             })
     void explainsFailedHandshake(

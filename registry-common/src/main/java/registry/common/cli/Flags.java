@@ -223,7 +223,8 @@ public final class Flags {
             return Integer.parseInt(text);
         }
         throw new UsageException(
-                "Invalid -%s \"%s\": must be an integer of at least %d".formatted(name, text, min));
+                "Invalid -%s \"%s\": must be an integer from %d to 999999999"
+                        .formatted(name, text, min));
     }
 
     public List<String> all(String name) {

@@ -318,7 +318,7 @@ public final class HclParser {
     private String heredoc() throws SyntaxException {
         int start = position;
         if (take(HEREDOC).isEmpty()) {
-            throw syntaxError(start, "found '<<', expected a heredoc marker followed by a newline");
+            throw syntaxError(start, "expected a heredoc marker such as <<EOF, then a newline");
         }
         boolean indented = !matcher.group(1).isEmpty();
         String marker = matcher.group(2);
@@ -351,7 +351,11 @@ public final class HclParser {
             word = "'" + (char) first + "'";
         } else {
             String found = Character.toString(source.codePointAt(position));
-            return syntaxError(start, "found " + found + ", but strings must be in double quotes");
+            String hint =
+                    first == '\'' || expected.equals("a value")
+                            ? "; strings must be in double quotes"
+                            : "";
+            return syntaxError(start, "found \"" + found + "\", expected " + expected + hint);
         }
         return syntaxError(start, "found " + word + ", expected " + expected);
     }

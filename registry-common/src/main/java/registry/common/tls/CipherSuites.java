@@ -38,8 +38,8 @@ public final class CipherSuites {
             String suite = supported.contains(name) ? name : name + "_SHA256";
             if (!supported.contains(suite)) {
                 throw new IOException(
-                        ("tls_cipher_suites: unknown cipher suite \"%s\", expected a name such "
-                                        + "as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256")
+                        ("tls_cipher_suites: unsupported cipher suite \"%s\", expected a name "
+                                        + "such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256")
                                 .formatted(name));
             }
             enabled.add(suite);

@@ -175,11 +175,13 @@ public final class ClientTls {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             switch (cause) {
                 case CertificateExpiredException e -> {
-                    return "x509: certificate has expired; renew the agent's certificate: "
-                            + e.getMessage();
+                    return "x509: certificate has expired (%s); renew the agent's certificate"
+                            .formatted(e.getMessage());
                 }
                 case CertificateNotYetValidException e -> {
-                    return "x509: certificate is not yet valid: " + e.getMessage();
+                    return ("x509: certificate is not yet valid (%s); check this host's clock "
+                                    + "and the start date of the agent's certificate")
+                            .formatted(e.getMessage());
                 }
                 case CertPathBuilderException e -> error = unknownAuthority();
                 case CertPathValidatorException e -> error = unknownAuthority();
@@ -205,7 +207,8 @@ public final class ClientTls {
                     .formatted(agent.getRawAuthority());
         }
         if (message.contains("handshake_failure") || message.contains("protocol_version")) {
-            return "tls: handshake failure: the agent has no certificate, or no TLS version or cipher suite in common with this client";
+            return "tls: handshake failure: check that the agent has a certificate and shares "
+                    + "a TLS version and a cipher suite with this client";
         }
         boolean unreachable =
                 failure instanceof ConnectException
@@ -224,11 +227,12 @@ public final class ClientTls {
         TlsFile certificate = files.certificate();
         if (rejected) {
             return certificate == null
-                    ? "tls: the agent requires a client certificate: set %s and %s (%s)"
-                            .formatted(options.certificate, options.key, message)
-                    : ("tls: the agent rejected the certificate in %s: it must be signed by a "
-                                    + "CA that the agent trusts (%s)")
-                            .formatted(certificate, message);
+                    ? ("tls: the agent rejected the connection (%s); "
+                                    + "if the agent requires a client certificate, set %s and %s")
+                            .formatted(message, options.certificate, options.key)
+                    : ("tls: the agent rejected the connection (%s); check that the certificate "
+                                    + "in %s is signed by a CA that the agent trusts")
+                            .formatted(message, certificate);
         }
         return certificate == null
                 ? "%s; if the agent requires a client certificate, set %s and %s"

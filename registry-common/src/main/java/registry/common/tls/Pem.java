@@ -105,7 +105,8 @@ final class Pem {
         } catch (GeneralSecurityException
                 | IllegalArgumentException
                 | IndexOutOfBoundsException e) {
-            throw new IOException(name + ": " + file + ": invalid or unsupported private key", e);
+            throw new IOException(
+                    name + ": " + file + ": not a valid EC, RSA or Ed25519 private key", e);
         }
     }
 

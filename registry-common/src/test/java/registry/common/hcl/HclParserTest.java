@@ -104,9 +104,9 @@ class HclParserTest {
                 "`a = 1x`|1|5|`found 1x, expected a number`",
                 "`/* a`|1|1|`unterminated comment`",
                 "`a = <<EOF\nx`|1|5|`unterminated heredoc: missing the end marker EOF`",
-                "`a = <<\nx`|1|5|`found '<<', expected a heredoc marker followed by a newline`",
-                "`a = 'x'`|1|5|`found ', but strings must be in double quotes`",
-                "`a = /x`|1|5|`found /, but strings must be in double quotes`",
+                "`a = <<\nx`|1|5|`expected a heredoc marker such as <<EOF, then a newline`",
+                "`a = 'x'`|1|5|`found \"'\", expected a value; strings must be in double quotes`",
+                "`a = /x`|1|5|`found \"/\", expected a value; strings must be in double quotes`",
             })
     void reportsLineAndColumnOfSyntaxError(String hcl, int line, int column, String message) {
         assertThatThrownBy(() -> HclParser.parse(hcl))

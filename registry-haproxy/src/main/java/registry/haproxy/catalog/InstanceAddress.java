@@ -93,7 +93,8 @@ record InstanceAddress(String host, int port) {
         }
         var endpoint = new Endpoint(address, port);
         if (endpoint.equals(Endpoint.UNUSED)) {
-            throw new IllegalArgumentException(endpoint + " is reserved for unused server slots");
+            throw new IllegalArgumentException(
+                    "address " + endpoint + " is reserved for unused HAProxy server slots");
         }
         return endpoint;
     }

@@ -199,7 +199,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 && (response.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
                         || !canReadKnownInstances(client))) {
             throw new IOException(
-                    "the ACL token lacks read permission for the service or its nodes");
+                    "the ACL token lacks read permission for the service or its nodes, or the "
+                            + "permission check failed; grant service:read and node:read");
         }
         if (failures > 0) {
             LOG.info("service query recovered: service={} agent={}", service.key(), client.agent());
@@ -278,7 +279,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private void publish(HealthResponse health, long responseIndex) {
         if (health.instances().isEmpty() && !empty) {
             String path = CatalogWatches.path(service);
-            LOG.warn("no healthy instances: service={} query={}", service.key(), path);
+            LOG.warn("no healthy, usable instances: service={} query={}", service.key(), path);
         }
         empty = health.instances().isEmpty();
         logNewlySkipped(health.skipped());

@@ -255,7 +255,9 @@ public final class ConfigReader {
             if (!service.bind().isEmpty() && frontendKeys.contains(service.key())) {
                 document.addError(
                         path,
-                        "a service with bind cannot have the same name as a frontend; rename one of them");
+                        "a service with bind cannot have the same name as a frontend; rename the "
+                                + "service or frontends."
+                                + service.key());
             }
             checkUnique(owners, path, "bind", service.bind());
             validateSplit(path, service.split());
@@ -328,7 +330,8 @@ public final class ConfigReader {
             } else if (split.subList(0, i).stream().anyMatch(earlier -> earlier.includes(subset))) {
                 document.addError(
                         subsetPath,
-                        "has no effect, because an earlier subset matches all of its instances");
+                        "has no effect, because an earlier subset already matches every instance "
+                                + "that this subset selects");
             }
         }
     }

@@ -188,8 +188,8 @@ final class IneffectiveSettings {
 
     private void checkTemplateSection(Section service, BackendSection section) {
         String reason =
-                "the template defines this backend; move this setting to the template "
-                        + "section that contains @servers";
+                "the template defines this backend; put the equivalent HAProxy directives in the "
+                        + "template section that contains @servers";
         reject(service, reason, "balance", "backend");
         section.last("mode")
                 .filter(line -> !line.equals("mode " + service.text("mode")))

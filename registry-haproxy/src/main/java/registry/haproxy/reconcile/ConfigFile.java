@@ -210,7 +210,7 @@ public final class ConfigFile {
             }
         } catch (IOException e) {
             LOG.warn(
-                    "failed to read HAProxy configuration files: error=\"{}\"",
+                    "failed to read the configuration files in haproxy.files: error=\"{}\"",
                     DurableFiles.explain(e));
         }
         return text.toString();

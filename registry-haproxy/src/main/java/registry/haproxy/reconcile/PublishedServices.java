@@ -177,7 +177,8 @@ public final class PublishedServices implements Runnable {
         } catch (IOException | UncheckedIOException e) {
             if (!failing) {
                 LOG.warn(
-                        "failed to list services: error=\"{}\"",
+                        "failed to list services for the publish rules: agent={} error=\"{}\"",
+                        all.get(agentIndex % all.size()).agent(),
                         LogSanitizer.of(String.valueOf(e.getMessage())));
             }
             index = 0;

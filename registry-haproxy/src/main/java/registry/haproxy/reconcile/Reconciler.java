@@ -506,7 +506,9 @@ public final class Reconciler implements Runnable {
                         loadedVersion == desiredVersion,
                         System.nanoTime());
             } catch (IOException | UncheckedIOException e) {
-                LOG.debug("failed to query old workers: error=\"{}\"", e.toString());
+                LOG.debug(
+                        "failed to query or close connections in old workers: error=\"{}\"",
+                        e.toString());
             }
         }
     }
@@ -531,7 +533,9 @@ public final class Reconciler implements Runnable {
         if (open > 0 && open >= session.info("Maxconn")) {
             recordOutage(
                     problems,
-                    "all %d connections are in use; increase the global maxconn".formatted(open));
+                    ("HAProxy has reached its connection limit with %d open connections; increase "
+                            + "haproxy.max_connections, or the global maxconn if you set it")
+                            .formatted(open));
         }
         if (!reloader.isPending()) {
             // During a reload, this session may belong to the old worker, whose frontends are
@@ -650,7 +654,9 @@ public final class Reconciler implements Runnable {
                         service.key()
                                 + ": no free server slots for "
                                 + unplacedCount
-                                + " instances";
+                                + " instances; a backend can have at most "
+                                + SlotLayout.MAX_SLOTS
+                                + " slots";
                 problems.add(problem);
                 if (service.dynamic()) {
                     // The backend may be full of old servers that could not be deleted at run

@@ -312,7 +312,8 @@ public final class Reloader {
             pending = null;
             reject(
                     reload.version(),
-                    ("HAProxy was reloaded but did not load %s; check that HAProxy is "
+                    ("HAProxy did not load %s after repeated reload requests; check that the "
+                            + "master responds on haproxy.master_socket and that HAProxy is "
                                     + "started with -f for this file. In a container, mount the file's "
                                     + "directory instead of the file itself")
                             .formatted(file.path()),

@@ -107,7 +107,9 @@ public final class RemovedServices implements Runnable {
             served = StoredServices.read(file);
         } catch (IOException e) {
             LOG.warn(
-                    "failed to read the list of services saved by the previous run: error=\"{}\"",
+                    "failed to read the list of services saved by the previous run: "
+                            + "path={} error=\"{}\"",
+                    file,
                     DurableFiles.explain(e));
         }
     }
@@ -128,7 +130,8 @@ public final class RemovedServices implements Runnable {
             serve(removed.isEmpty() ? removed : drainingBackends(removed));
         } catch (IOException e) {
             LOG.warn(
-                    "backends of removed services will not be drained because they cannot be kept in the HAProxy configuration: error=\"{}\"",
+                    "failed to keep the backends of removed services in the HAProxy "
+                            + "configuration, removing them without draining: error=\"{}\"",
                     DurableFiles.explain(e));
             serve(List.of());
         }

@@ -120,7 +120,8 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
             Reply reply = read(connection, true);
             if (!reply.endsWithPrompt()) {
                 throw new IOException(
-                        "HAProxy closed the connection during " + LogSanitizer.quoted(command));
+                        "HAProxy closed the connection while running the command "
+                                + LogSanitizer.quoted(command));
             }
             return reply.text("> ".length());
         }

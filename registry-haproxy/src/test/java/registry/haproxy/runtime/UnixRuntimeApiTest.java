@@ -70,7 +70,8 @@ class UnixRuntimeApiTest {
         serveReplies("\n> ", "half");
         try (RuntimeApi.Session session = api().connect()) {
             assertThatThrownBy(() -> session.send("one"))
-                    .hasMessageContaining("closed the connection during \"one\"");
+                    .hasMessageContaining(
+                            "closed the connection while running the command \"one\"");
         }
     }
 

@@ -69,7 +69,8 @@ public final class AclDenials {
         }
         if (first && !denied) {
             log.warn(
-                    "request would be denied by ACLs: accessor={} permission={} rule={}",
+                    "request would be denied if acl.default_policy were \"deny\": accessor={} "
+                            + "missing_permission={} suggested_rule={}",
                     accessor,
                     missing.permission(),
                     rule(missing));

@@ -113,8 +113,10 @@ public final class Handshake {
         if (reply != Reply.ACCEPTED) {
             throw new NoCommonKeyException(
                     reply == Reply.UNKNOWN_KEY
-                            ? "No installed keys could decrypt the message: run \"registry keyring "
-                                    + "-install=KEY\" on both sides to install a common key"
+                            ? "No installed keys could decrypt the message: this node and the "
+                                    + "peer have no gossip key in common; check encrypt on both "
+                                    + "nodes, or add the missing key with \"registry keyring "
+                                    + "-install=KEY\""
                             : "this node has a gossip key (encrypt), but the peer has none");
         }
         int keyIndex = in.readUnsignedByte();

@@ -89,7 +89,7 @@ public final class Keyring {
         }
         if (config.required() && keys.isEmpty()) {
             throw new IOException(
-                    "encrypt_verify_incoming or encrypt_verify_outgoing is set, but there "
+                    "encrypt_verify_incoming or encrypt_verify_outgoing is true, but there "
                             + "is no key: set encrypt (generate a key with \"registry keygen\"), or "
                             + "remove both settings");
         }

@@ -220,7 +220,8 @@ final class FilterParser {
         regexSize += BoundedRegex.size(regex);
         if (regexSize > MAX_REGEX_SIZE) {
             throw new FilterSyntaxException(
-                    "regular expressions are too large: their combined size exceeds %d instructions"
+                    ("regular expressions are too large: their combined compiled size exceeds "
+                                    + "%d instructions; shorten them or reduce repetition counts")
                             .formatted(MAX_REGEX_SIZE));
         }
         return regex;

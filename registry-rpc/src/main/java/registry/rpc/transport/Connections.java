@@ -137,7 +137,7 @@ final class Connections implements AutoCloseable {
                         socket, System.nanoTime() - RECENT_ACTIVITY_WINDOW_NANOS)) {
             throw new HandshakeRejectedException(
                     "the peer appears to use a copy of the data directory of another "
-                            + "server: its ID is already in use at "
+                            + "server: the peer's ID is already in use at "
                             + known.host());
         }
     }

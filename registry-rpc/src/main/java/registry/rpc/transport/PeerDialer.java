@@ -144,11 +144,17 @@ public final class PeerDialer implements AutoCloseable {
             if ((peerId.isEmpty() || lacksCertificate) && !socket.isClosed()) {
                 throw new HandshakeRejectedException(
                         stream.tls() == null
-                                ? "the peer closed the connection during the handshake; if the peer sets encrypt, configure the same key on this node; if the peer sets verify_incoming, configure ca_file and verify_outgoing on this node"
+                                ? "the peer closed the connection during the handshake; if the "
+                                        + "peer sets encrypt, configure the same key on this node "
+                                        + "and leave encrypt_verify_outgoing enabled; if the peer "
+                                        + "sets verify_incoming, configure ca_file and "
+                                        + "verify_outgoing on this node, plus cert_file and "
+                                        + "key_file unless this is an auto_encrypt client"
                                 : "the peer closed the connection after the TLS handshake; check its log "
                                         + "and verify that both nodes use the same encrypt key"
                                         + (lacksCertificate
-                                                ? "; servers need cert_file and key_file"
+                                                ? "; this node has no certificate, and "
+                                                        + "servers need cert_file and key_file"
                                                 : ""));
             }
             throw e;
@@ -172,7 +178,8 @@ public final class PeerDialer implements AutoCloseable {
             if (!connections.isForLocalNode(peerHandshake, protocol)
                     || !peerId.isEmpty() && !peerHandshake.from().equals(peerId)) {
                 throw new ProtocolException(
-                        "the peer's handshake contains an unexpected node ID or cluster ID: address="
+                        "the peer is not the expected node, or it belongs to another cluster: "
+                                + "address="
                                 + remoteAddress);
             }
             PeerConnection connection =

@@ -134,14 +134,18 @@ public final class Transport implements AutoCloseable {
             Protocol protocol = protocols.get(peerHandshake.protocol());
             if (protocol == null || !connections.isForLocalNode(peerHandshake, protocol)) {
                 throw new ProtocolException(
-                        "the peer requested an unknown protocol, or it intended to connect to another cluster or node");
+                        protocol == null
+                                ? "the peer requested unknown protocol " + peerHandshake.protocol()
+                                : "the peer intended to connect to another cluster or node");
             }
             if (role.compareTo(protocol.requiredRole()) < 0) {
                 throw new HandshakeRejectedException(
                         role == Role.CLIENT
                                 ? "the peer has no certificate, so it may connect only as a client agent "
                                         + "of this datacenter, not as a server"
-                                : "Raft requires a server certificate, but the peer has a client certificate");
+                                : "Raft requires a server certificate, but the peer's "
+                                        + "certificate is not valid for this datacenter's server "
+                                        + "name, which verify_server_hostname checks");
             }
             if (protocol.isServerOnly()) {
                 connections.rejectClonedPeer(peerHandshake.from(), socket);
@@ -183,7 +187,8 @@ public final class Transport implements AutoCloseable {
         if (role == Role.NONE) {
             throw new HandshakeRejectedException(
                     admission.verifyIncoming() && secured == null
-                            ? "the peer does not use TLS, but verify_incoming is set"
+                            ? "the peer does not use TLS, but this server sets verify_incoming; "
+                                    + "enable verify_outgoing on the peer"
                             : "the peer did not prove that it has the gossip key (encrypt)");
         }
         return role;

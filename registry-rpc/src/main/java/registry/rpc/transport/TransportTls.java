@@ -162,7 +162,8 @@ public final class TransportTls {
                 .validityError(Instant.now())
                 .ifPresent(problem ->
                         LOG.warn(
-                                "other nodes will reject the RPC certificate: reason=\"{}\"",
+                                "other nodes will reject this node's RPC certificate: "
+                                        + "reason=\"{}\"",
                                 problem));
     }
 
@@ -232,12 +233,16 @@ public final class TransportTls {
         if (reason.contains("fatal alert")) {
             reason =
                     config.certificate == null
-                            ? "the peer requires a client certificate; set cert_file and key_file, or"
-                                    + " set auto_encrypt.allow_tls on the servers"
+                            ? "the peer sent the alert "
+                                    + reason.substring(reason.lastIndexOf(' ') + 1)
+                                    + "; if the peer requires a client certificate, set cert_file "
+                                    + "and key_file on this node, or set auto_encrypt.allow_tls on "
+                                    + "the servers"
                             : loaded.get()
                                     .validityError(Instant.now())
                                     .orElse(
-                                            "the peer rejected the certificate in %s (%s)"
+                                            ("the peer rejected the certificate in %s or this "
+                                                    + "node's TLS settings: alert %s")
                                                     .formatted(
                                                             config.certificate,
                                                             reason.substring(

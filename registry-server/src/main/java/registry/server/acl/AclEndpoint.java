@@ -468,7 +468,8 @@ public record AclEndpoint(
         try {
             return Long.parseLong(text);
         } catch (NumberFormatException e) {
-            throw ApiException.badRequest("Invalid known index \"%s\": expected a number", text);
+            throw ApiException.badRequest(
+                    "Invalid value \"%s\" for query parameter \"known\": expected a number", text);
         }
     }
 

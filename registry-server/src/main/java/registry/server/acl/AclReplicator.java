@@ -202,14 +202,15 @@ public final class AclReplicator implements AutoCloseable {
     private synchronized void recordSuccess(long replicatedIndex, List<String> newConflicts) {
         if (!lastLoggedError.isEmpty() || lastSuccess.equals(AclReplication.NEVER)) {
             log.info(
-                    "ACL replication is up to date: datacenter={} index={}",
+                    "ACL replication is up to date: primary_datacenter={} index={}",
                     primary.name(),
                     replicatedIndex);
         }
         if (!newConflicts.equals(conflicts)) {
             newConflicts.forEach(each ->
                     log.warn(
-                            "skipped ACL object during replication: datacenter={} reason=\"{}\"",
+                            "skipped ACL object during replication: primary_datacenter={} "
+                                    + "reason=\"{}\"",
                             primary.name(),
                             each));
         }
@@ -227,7 +228,7 @@ public final class AclReplicator implements AutoCloseable {
         if (message.equals(error) && !message.equals(lastLoggedError)) {
             lastLoggedError = message;
             log.warn(
-                    "failed to replicate ACLs: datacenter={} error=\"{}\"",
+                    "failed to replicate ACLs: primary_datacenter={} error=\"{}\"",
                     primary.name(),
                     message);
         }

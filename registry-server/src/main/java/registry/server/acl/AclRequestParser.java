@@ -115,7 +115,9 @@ public final class AclRequestParser {
                             : 0);
         } catch (IOException | NumberFormatException e) {
             throw ApiException.rejected(
-                    "%s must contain the reset index and nothing else: %s", resetFile, e);
+                    "Failed to read the reset index from %s: %s. The file must be readable and "
+                            + "contain only the index.",
+                    resetFile, e);
         }
     }
 
@@ -274,7 +276,8 @@ public final class AclRequestParser {
             return Duration.between(Instant.now(), Instant.parse(token.expirationTime()));
         } catch (DateTimeParseException e) {
             throw ApiException.badRequest(
-                    "Bad request: Token decoding failed: \"%s\" is not a time",
+                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an "
+                            + "RFC 3339 timestamp",
                     token.expirationTime());
         }
     }

@@ -72,7 +72,9 @@ public final class NodeTokenBinder {
                     true,
                     Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
-                    "agent is limited to anonymous permissions because its node is bound to a different agent's token; if the host was reinstalled, deregister the node from the catalog: node={}",
+                    "agent is limited to anonymous permissions because its node name is bound to "
+                            + "a different agent's node token; if the host was reinstalled, "
+                            + "deregister the node from the catalog: node={}",
                     announced.node());
         }
     }

@@ -122,7 +122,8 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
 
         private static ApiException limitReached(String owner, int limit) {
             return ApiException.rejected(
-                    "%s has reached the limit of %d tokens; log out or delete unused tokens, or set MaxTokenTTL on the auth method",
+                    "%s has reached the limit of %d tokens; log out or delete unused tokens. To "
+                            + "make new tokens expire, set MaxTokenTTL on the auth method",
                     owner, limit);
         }
     }

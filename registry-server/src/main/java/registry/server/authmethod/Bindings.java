@@ -88,11 +88,15 @@ final class Bindings {
             String name = interpolate(rule.bindName(), samples);
             if (name == null || interpolate(variable(rule), samples) == null) {
                 throw ApiException.rejected(
-                        "BindName or BindVars contains a ${value.NAME} placeholder whose NAME is not in the ClaimMappings of the auth method");
+                        "%s \"%s\" uses a ${value.NAME} placeholder that is not defined in the "
+                                + "auth method's ClaimMappings",
+                        name == null ? "BindName" : "BindVars",
+                        name == null ? rule.bindName() : variable(rule));
             }
             if (!LINK_NAME.matcher(name).matches()) {
                 throw ApiException.rejected(
-                        "invalid BindName \"%s\": expected a name with optional ${value.NAME} placeholders",
+                        "invalid BindName \"%s\": expected 1 to 256 characters, using only "
+                                + "letters, digits, '-', '_', '/' and ${value.NAME} placeholders",
                         rule.bindName());
             }
             var trial = new Bindings(state, datacenter);
@@ -174,7 +178,8 @@ final class Bindings {
                 throw Denials.of(
                         "the claim mapped to value."
                                 + placeholder.group(1)
-                                + " is not a valid name. Only alphanumeric characters, '-' and '_' are allowed");
+                                + " is not a valid name. Only 1 to 256 alphanumeric characters,"
+                                + " '-' and '_' are allowed");
             }
             placeholder.appendReplacement(result, value.toLowerCase(Locale.ROOT));
         }

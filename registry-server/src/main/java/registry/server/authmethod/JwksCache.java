@@ -96,7 +96,8 @@ final class JwksCache {
         Fetched latest = younger(MAX_KEY_AGE);
         if (latest == null) {
             throw ApiException.rejected(
-                    "failed to fetch the keys of auth method \"%s\"; see the log of the leader",
+                    "failed to fetch the keys of auth method \"%s\" from its JWKSURL; see the "
+                            + "log of the leader",
                     method.name());
         }
         return !latest.equals(cached) && anyMatch(latest, header, test);

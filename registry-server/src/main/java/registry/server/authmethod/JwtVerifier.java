@@ -65,7 +65,9 @@ final class JwtVerifier {
         List<String> algorithms =
                 config.algorithms().isEmpty() ? List.of("RS256") : config.algorithms();
         if (!algorithms.contains(signed.getHeader().getAlgorithm().getName())) {
-            throw Denials.of("the JWT's algorithm (alg) is not in JWTSupportedAlgs");
+            throw Denials.of(
+                    "the JWT's algorithm (alg) is not in JWTSupportedAlgs, which defaults to "
+                            + "RS256");
         }
         boolean isAuthentic =
                 jwks == null

@@ -139,7 +139,10 @@ final class Bootstrap {
                         .collect(Collectors.toSet());
         if (castVotes.size() > 1) {
             return new Step.Conflict(
-                    "servers have voted to bootstrap different clusters: " + castVotes);
+                    "servers have voted to bootstrap different clusters; stop the servers that "
+                            + "should not be in this cluster and remove their data directories. "
+                            + "Votes: "
+                            + castVotes);
         }
         if (castVotes.size() == 1) {
             BootstrapVote proposal = castVotes.iterator().next();
@@ -154,8 +157,10 @@ final class Bootstrap {
                 eligible.add(other.raftId());
             } else if (other.expect() != 0) {
                 return new Step.Conflict(
-                        "servers have different bootstrap_expect values: %d on this server, %d on another"
-                                .formatted(self.expect(), other.expect()));
+                        ("servers have different bootstrap_expect values: %d on this server, %d "
+                                        + "on the server with Raft ID %s; use the same value on "
+                                        + "all servers")
+                                .formatted(self.expect(), other.expect(), other.raftId()));
             }
         }
         if (eligible.size() < self.expect()) {

@@ -408,7 +408,8 @@ public final class ClusterConsensus implements Consensus {
                         System.nanoTime());
         if (!succession.copies().equals(copies)) {
             log.warn(
-                    "another cluster was recovered with peers.json from a copy of a server's disk; the original cluster and the recovered cluster both keep running: "
+                    "a peers.json recovery ran on a copy of a server's disk; the original cluster "
+                            + "and the recovered cluster both keep running: "
                             + "other_cluster_ids={}",
                     succession.copies());
             storage.setClonedClusterIds(succession.copies());
@@ -492,7 +493,7 @@ public final class ClusterConsensus implements Consensus {
         int supported = stateMachine.supportedFeatureLevel();
         if (required > supported && logLimiter.allows(REQUIRED_LEVEL)) {
             log.error(
-                    "failed to join cluster: cluster_id={} error=\"{}\"",
+                    "server version is too old for the cluster: cluster_id={} error=\"{}\"",
                     clusterId,
                     FeatureLevels.tooOldMessage(required, supported));
         }

@@ -41,7 +41,8 @@ final class PeersFile {
         if (!listsOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
             throw new IOException(
                     ("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
-                                    + "\"%s\"}]; start the other servers with empty data directories")
+                                    + "\"%s\"}]. After this server has recovered, start the other "
+                                    + "servers with empty data directories")
                             .formatted(file, config.nodeId(), address));
         }
         if (!storage.hasHistory()) {

@@ -166,9 +166,12 @@ final class Succession {
     }
 
     private static String message(Path dataDir, String successor) {
-        return ("this server's cluster was replaced by a recovery with peers.json (%s), so it no longer serves requests. Its data is unchanged."
-                        + " To join the recovered cluster, move %s away and start the agent with an empty data directory."
-                        + " If the recovery was a mistake, stop the recovered servers, delete %s and start the agent")
+        return ("this server cannot run because its cluster was replaced by a recovery with"
+                        + " peers.json. Recovered cluster: %s. This server's data is unchanged."
+                        + " To join the recovered cluster, move %s to another location and start"
+                        + " this server with an empty data directory. If the recovery was a"
+                        + " mistake, stop all servers of the recovered cluster, delete %s and"
+                        + " start this server again")
                 .formatted(successor, dataDir, dataDir.resolve(MARKER));
     }
 }

@@ -173,7 +173,7 @@ final class VoterManager {
                 || !transferToAny(node, healthy::contains)) {
             return false;
         }
-        log.warn("transferring leadership because the disk is stalled");
+        log.warn("transferring leadership because this server's disk is stalled");
         return true;
     }
 

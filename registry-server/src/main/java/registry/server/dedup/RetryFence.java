@@ -52,7 +52,8 @@ public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
         if (outcome == null) {
             throw new ApiException(
                     ApiException.Kind.UNKNOWN,
-                    "it is not known whether the write was applied: its first attempt got no response, and the retry failed: "
+                    "it is not known whether the write was applied: an earlier attempt may have "
+                            + "succeeded, but the retry failed: "
                             + rejection.text());
         }
         if (!reject.raised(outcome)) {

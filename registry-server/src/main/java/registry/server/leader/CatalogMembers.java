@@ -93,7 +93,7 @@ public final class CatalogMembers implements MembershipView {
             if (isAlive && aclEnabled && claimsExternalNode(catalog, node, member)) {
                 warn(
                         member,
-                        "the catalog has an external node with this member's name or ID; "
+                        "this member's name or ID belongs to a catalog node that has no agent; "
                                 + "deregister that node, or give the agent a token with node:write "
                                 + "permission for that node");
             } else if (!isAlive) {
@@ -157,7 +157,10 @@ public final class CatalogMembers implements MembershipView {
         if (confirmed == State.FAILED) {
             warn(
                     member,
-                    "a node with this name is already in the catalog with a different address and is bound to an agent's token; if the host was reinstalled, deregister the node");
+                    "the catalog already has a node with this name at a different address, and "
+                            + "that node is bound to an agent's token; if the host was "
+                            + "reinstalled, deregister the node; if these are two hosts, "
+                            + "give each a unique node_name");
         }
         return withState(member, confirmed);
     }

@@ -119,7 +119,8 @@ public final class MemoryAdmissionControl implements Proposer {
         }
         if (exceedsLimit(op, smallest)) {
             throw ApiException.rejected(
-                    "not enough heap memory on server \"%s\": delete data, or set %s on that server",
+                    "not enough heap memory on server \"%s\": delete data, or set %s on that "
+                            + "server and restart it",
                     smallest.node, HeapMonitor.setting(2 * smallest.max));
         }
     }

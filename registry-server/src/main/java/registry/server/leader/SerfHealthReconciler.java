@@ -334,7 +334,9 @@ public final class SerfHealthReconciler {
         String bound = AclTables.boundTo(state, node);
         if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
             throw ApiException.rejected(
-                    "node ID %s already belongs to node %s, which is bound to a different agent's token; if the node was renamed, deregister its old name from the catalog",
+                    "node ID %s already belongs to node %s, which is bound to a different "
+                            + "agent's token; if the node was renamed, deregister its old name "
+                            + "from the catalog; if these are two hosts, give each its own ID",
                     member.id(), node);
         }
     }

@@ -185,7 +185,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onStartFollowing(LeaderChangeContext context) {
         LOG.debug(
-                "following new leader: leader={} term={}",
+                "following new leader: leader_raft_id={} term={}",
                 context.getLeaderId().getIp(),
                 context.getTerm());
     }
@@ -193,7 +193,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onStopFollowing(LeaderChangeContext context) {
         LOG.debug(
-                "stopped following leader: leader={} term={} reason=\"{}\"",
+                "stopped following leader: leader_raft_id={} term={} reason=\"{}\"",
                 context.getLeaderId().getIp(),
                 context.getTerm(),
                 context.getStatus().getErrorMsg());

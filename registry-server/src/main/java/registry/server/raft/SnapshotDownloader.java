@@ -53,7 +53,8 @@ final class SnapshotDownloader extends SnapshotCopier {
         var copier = new RemoteFileCopier();
         try {
             if (!copier.init(uri, null, options)) {
-                throw new IOException("failed to connect to the server that provides the snapshot");
+                throw new IOException(
+                        "failed to connect to the server that provides the snapshot: " + uri);
             }
             try (Session copy =
                     copier.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {

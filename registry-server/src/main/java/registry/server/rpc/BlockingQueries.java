@@ -458,7 +458,8 @@ public final class BlockingQueries implements AutoCloseable {
             if (buffered.content() != null) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "The response exceeds 32 MB and cannot be sent because the caller does not support streaming");
+                        "The response exceeds 32 MB, the limit for requests whose response "
+                                + "cannot be streamed; request less data");
             }
             return buffered;
         } finally {

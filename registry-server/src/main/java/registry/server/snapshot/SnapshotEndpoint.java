@@ -94,7 +94,9 @@ public record SnapshotEndpoint(
                 && other != null
                 && !other.restore().equals(restore)) {
             proposer.propose(new RestoreOp.Drop(other.restore()));
-            log.info("discarded snapshot restore superseded by a new one: id={}", other.restore());
+            log.info(
+                    "discarded unfinished snapshot restore because a new one started: restore={}",
+                    other.restore());
         }
         return proposer.propose(step);
     }

@@ -56,7 +56,7 @@ public final class SnapshotFeature implements Feature {
                 RestoreTable.abandoned(server.store().current(), server.clusterTime().getAsLong());
         if (id != null) {
             server.internalProposer().propose(new RestoreOp.Drop(id));
-            log.info("discarded abandoned snapshot restore: id={}", id);
+            log.info("discarded abandoned snapshot restore: restore={}", id);
         }
         return CLEANUP_INTERVAL;
     }

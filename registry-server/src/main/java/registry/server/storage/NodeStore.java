@@ -418,7 +418,7 @@ public class NodeStore implements AutoCloseable {
     public RuntimeException halt(String operation, RocksDBException e) {
         System.err.println(
                 ("==> the database in \"%s\" cannot be %s: %s; stopping immediately. "
-                                + "Only writes that reached the database were acknowledged")
+                                + "Check the disk and its free space, then restart the agent")
                         .formatted(directory.database(), operation, e.getMessage()));
         stop(3);
         return new IllegalStateException(e);

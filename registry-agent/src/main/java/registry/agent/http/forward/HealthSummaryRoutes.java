@@ -72,6 +72,6 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
-                "No server is responding to this agent: " + String.join(", ", servers.peers()));
+                "No server is responding to this agent; known servers: " + servers.peers());
     }
 }

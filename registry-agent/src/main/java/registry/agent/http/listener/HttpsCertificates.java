@@ -13,7 +13,7 @@ import registry.common.tls.TlsFiles;
 final class HttpsCertificates {
     private static final Logger LOG = LoggerFactory.getLogger(HttpsCertificates.class);
     private static final String RENEWAL_HINT =
-            "create a certificate with \"registry tls cert create\" and run "
+            "correct or replace the TLS files (or fix this host's clock if it is wrong), then run "
                     + "\"registry reload\"";
 
     private final SslContextFactory.Server factory = new SslContextFactory.Server();
@@ -31,7 +31,7 @@ final class HttpsCertificates {
         loaded.validityError(Instant.now())
                 .ifPresent(problem ->
                         LOG.warn(
-                                "HTTPS certificate is not valid, so clients will reject it: {}; {}",
+                                "HTTPS certificate is not valid, so clients may reject it: {}; {}",
                                 problem,
                                 RENEWAL_HINT));
         factory.setSslContext(loaded.context());

@@ -66,7 +66,8 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
         }
         if (isInUse(path)) {
             throw listenError(
-                    "another process is listening on this socket; stop it or choose another path");
+                    "another process is listening on this socket; stop that process or choose "
+                            + "another path");
         }
         Files.delete(path);
     }

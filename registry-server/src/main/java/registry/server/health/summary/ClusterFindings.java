@@ -30,7 +30,11 @@ final class ClusterFindings {
         if (!servers.isEmpty()) {
             String message =
                     ("Two clusters share this gossip pool: the servers of the other cluster "
-                                    + "are %s. First run \"registry leave\" on each of those servers. Then, to add them to this cluster, move their data directories to another location and restart them. To keep the clusters separate instead, remove this cluster's addresses from their retry_join")
+                                    + "are %s. First run \"registry leave\" on each of those "
+                                    + "servers. Then, to add them to this cluster, move their data "
+                                    + "directories to another location and restart them. To keep "
+                                    + "the clusters separate instead, remove this cluster's "
+                                    + "addresses from their retry_join before you restart them")
                             .formatted(names(servers, caller));
             problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
         }
