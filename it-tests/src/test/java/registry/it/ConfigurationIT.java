@@ -18,7 +18,10 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests configuration files that were written for Consul. */
+/**
+ * Tests the agent configuration end to end: the bundled JSON schema, a configuration that was
+ * written for Consul, IPv6-only addresses, and HTTPS without a certificate.
+ */
 final class ConfigurationIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

@@ -104,8 +104,8 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * Blocks until no renewal has succeeded for {@code RENEWAL_TIMEOUT}. At that point the session
-     * may soon expire, and another client could acquire the lock.
+     * Blocks until {@code RENEWAL_TIMEOUT} has passed since the last successful renewal. At that
+     * point the session may soon expire, and another client could acquire the lock.
      */
     void awaitRenewalOverdue() throws InterruptedException {
         while (true) {

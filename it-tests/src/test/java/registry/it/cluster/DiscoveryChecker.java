@@ -176,7 +176,10 @@ final class DiscoveryChecker {
         }
     }
 
-    /** Checks a query that returned an error or timed out. */
+    /**
+     * Records a failed query as a divergence if the source is expected to converge and has not done
+     * so yet. Otherwise, ignores the failure.
+     */
     synchronized void onError(Source source, long sent, String error) {
         if (isExpected(source, sent) && pending.containsKey(source)) {
             diverged(source, sent, "query failed: " + error);

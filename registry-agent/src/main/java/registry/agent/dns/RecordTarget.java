@@ -22,9 +22,8 @@ import org.xbill.DNS.Type;
  * @param other an additional address of the other IP family, or null
  * @param host the host name, or null if the target is an IP address
  */
-@SuppressWarnings(
-        "ArrayRecordComponent") // Array components are safe here, because equals() is never called
-// on this record.
+// Array components are safe here, because equals() is never called on this record.
+@SuppressWarnings("ArrayRecordComponent")
 record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Name host) {
     private static final int IPV4_BYTES = 4;
     private static final int MAX_TXT_STRING_BYTES = 255;

@@ -169,8 +169,8 @@ final class MemberTable {
      * are two exceptions: an update with a lower incarnation, and a live record of the same node
      * that has restarted at the same address.
      */
-    @SuppressWarnings(
-            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
+    // The lambdas run inside this synchronized method, so they hold the lock.
+    @SuppressWarnings("GuardedBy")
     synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
         return Stream.of(key(update.name()), keys.get(update.id()))
                 .filter(Objects::nonNull)

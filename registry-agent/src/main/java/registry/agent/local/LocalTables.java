@@ -162,8 +162,8 @@ final class LocalTables {
         return all;
     }
 
-    @SuppressWarnings(
-            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
+    // The lambdas run inside this synchronized method, so they hold the lock.
+    @SuppressWarnings("GuardedBy")
     synchronized List<HealthCheck> checksOf(String serviceId) {
         List<HealthCheck> found = new ArrayList<>();
         nodeChecks.stream().sorted().forEach(id -> found.add(entry(id).view));
@@ -262,8 +262,8 @@ final class LocalTables {
      *     checks that were deleted from the configuration are removed, and unchanged checks are not
      *     run again.
      */
-    @SuppressWarnings(
-            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
+    // The lambdas run inside this synchronized method, so they hold the lock.
+    @SuppressWarnings("GuardedBy")
     synchronized ChangeSet putService(
             ServiceDefinition definition,
             List<CheckDefinition> definitions,
@@ -427,8 +427,8 @@ final class LocalTables {
     }
 
     /** Returns the state that the catalog should have for a group. */
-    @SuppressWarnings(
-            "GuardedBy") // The lambdas run inside this synchronized method, so they hold the lock.
+    // The lambdas run inside this synchronized method, so they hold the lock.
+    @SuppressWarnings("GuardedBy")
     synchronized SyncEntry desiredState(String group) {
         LocalService service = services.get(group);
         Set<String> ids =

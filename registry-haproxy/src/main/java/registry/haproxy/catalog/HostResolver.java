@@ -89,10 +89,9 @@ final class HostResolver implements AutoCloseable {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    @SuppressWarnings(
-            "GuardedBy") // The GuardedBy warning is a false positive. The lambda that reads the
-                         // guarded fields runs while
-    // this method holds the lock.
+    // The GuardedBy warning is a false positive. The lambda that reads the guarded fields runs
+    // while this method holds the lock.
+    @SuppressWarnings("GuardedBy")
     private synchronized CountDownLatch startRefreshers(Set<String> names) {
         refreshers.forEach((name, refresher) -> {
             if (!names.contains(name)) {

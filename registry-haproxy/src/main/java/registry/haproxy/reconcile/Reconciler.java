@@ -534,7 +534,7 @@ public final class Reconciler implements Runnable {
             recordOutage(
                     problems,
                     ("HAProxy has reached its connection limit with %d open connections; increase "
-                            + "haproxy.max_connections, or the global maxconn if you set it")
+                                    + "haproxy.max_connections, or the global maxconn if you set it")
                             .formatted(open));
         }
         if (!reloader.isPending()) {

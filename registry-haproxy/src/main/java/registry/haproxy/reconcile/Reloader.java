@@ -313,7 +313,7 @@ public final class Reloader {
             reject(
                     reload.version(),
                     ("HAProxy did not load %s after repeated reload requests; check that the "
-                            + "master responds on haproxy.master_socket and that HAProxy is "
+                                    + "master responds on haproxy.master_socket and that HAProxy is "
                                     + "started with -f for this file. In a container, mount the file's "
                                     + "directory instead of the file itself")
                             .formatted(file.path()),

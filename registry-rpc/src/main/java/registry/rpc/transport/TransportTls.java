@@ -242,7 +242,7 @@ public final class TransportTls {
                                     .validityError(Instant.now())
                                     .orElse(
                                             ("the peer rejected the certificate in %s or this "
-                                                    + "node's TLS settings: alert %s")
+                                                            + "node's TLS settings: alert %s")
                                                     .formatted(
                                                             config.certificate,
                                                             reason.substring(

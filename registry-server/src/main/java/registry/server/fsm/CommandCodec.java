@@ -52,9 +52,8 @@ final class CommandCodec {
      *
      * @throws IllegalStateException if no feature declares the command
      */
-    @SuppressWarnings(
-            "unchecked") // The cast is safe because CommandType pairs an op class with its result
-    // type.
+    // The cast is safe because CommandType pairs an op class with its result type.
+    @SuppressWarnings("unchecked")
     static <R> CommandType<R> typeOf(Op<R> op) {
         CommandType<?> type = BY_CLASS.get(op.getClass());
         if (type == null) {

@@ -211,9 +211,8 @@ public final class MemoryAdmissionControl implements Proposer {
         return rowBytes == null ? 0 : rowBytes.applyAsLong(change.row());
     }
 
-    @SuppressWarnings(
-            "unchecked") // The cast is safe because a TableSpec pairs each table with a policy for
-                         // the same row type.
+    // The cast is safe because a TableSpec pairs each table with a policy for the same row type.
+    @SuppressWarnings("unchecked")
     private <R> MemoryAccounting<R> accountingOf(TableDef<R> table) {
         return (MemoryAccounting<R>) Objects.requireNonNull(accounting.get(table), table.name());
     }
@@ -223,9 +222,8 @@ public final class MemoryAdmissionControl implements Proposer {
      * or the smallest of all heaps if none is full.
      */
     @GuardedBy("this")
-    @SuppressWarnings(
-            "GuardedBy") // The suppression is safe because the stream is fully evaluated while the
-                         // lock is held.
+    // The suppression is safe because the stream is fully evaluated while the lock is held.
+    @SuppressWarnings("GuardedBy")
     private Heap smallest() {
         return consensus.peers().stream()
                 .map(this::heap)

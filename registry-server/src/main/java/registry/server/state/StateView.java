@@ -13,8 +13,8 @@ public interface StateView {
     /** Returns the cluster time in milliseconds; see {@link State#time}. */
     long time();
 
-    @SuppressWarnings(
-            "unchecked") // Each table is stored under its own definition, so the row types match.
+    // Each table is stored under its own definition, so the row types match.
+    @SuppressWarnings("unchecked")
     default <R> Table<R> table(TableDef<R> def) {
         Table<?> table = tables().get(def);
         return table == null ? Table.empty(def) : (Table<R>) table;

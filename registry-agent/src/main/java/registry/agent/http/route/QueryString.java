@@ -17,7 +17,9 @@ import registry.common.client.UrlQuery;
 public final class QueryString {
     static final QueryString EMPTY = new QueryString(List.of());
 
-    /** The limit on the number of parameters, because each lookup is a linear scan. */
+    /**
+     * The maximum number of parameters. The number is limited because each lookup is a linear scan.
+     */
     private static final int MAX_PARAMETERS = 1_000;
 
     /** Alternating names and values. */

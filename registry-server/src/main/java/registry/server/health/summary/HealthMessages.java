@@ -341,8 +341,8 @@ final class HealthMessages {
                         : "expire " + EXPIRY_FORMAT.format(firstExpiry);
         return isCa
                 ? ("CA certificates on %s %s: add a new CA certificate to ca_file or ca_path "
-                        + "and run \"registry reload\" on every agent, then replace the "
-                        + "agent certificates with ones from the new CA and reload again")
+                                + "and run \"registry reload\" on every agent, then replace the "
+                                + "agent certificates with ones from the new CA and reload again")
                         .formatted(joinNames(nodes), expiry)
                 : "TLS certificates on %s %s: replace the certificate files, then run \"registry reload\" on each node"
                         .formatted(joinNames(nodes), expiry);
