@@ -10,6 +10,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
@@ -21,6 +22,7 @@ import registry.common.client.RegistryClient;
 final class WatchWorkload extends Workload {
     private static final Duration WAIT_TIME = Duration.ofSeconds(40);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(44);
+    private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(4);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
     private static final Duration ERROR_BACKOFF = Duration.ofMillis(50);
     private static final String KEY = "/v1/kv/watched";
@@ -35,7 +37,7 @@ final class WatchWorkload extends Workload {
     private static final class Watcher {
         private final URI agent;
         private final String consistency;
-        private long index;
+        private volatile long index;
         private volatile long lastSeenValue;
         private volatile boolean reported;
 
@@ -78,7 +80,10 @@ final class WatchWorkload extends Workload {
         long number = written.get() + 1;
         try {
             byte[] value = Long.toString(number).getBytes(UTF_8);
-            if (client.put(KEY, value, Duration.ofSeconds(4)).text().strip().equals("true")) {
+            // A write that timed out can still be applied much later. Check-and-set keeps such a
+            // write from overwriting a higher number before the watchers have seen that number.
+            String target = KEY + "?cas=" + modifyIndex(client);
+            if (client.put(target, value, WRITE_TIMEOUT).text().strip().equals("true")) {
                 acknowledgedAt = System.nanoTime();
                 written.set(number);
                 awaitAll(number);
@@ -89,6 +94,16 @@ final class WatchWorkload extends Workload {
             // applied, because writing an unchanged value does not modify the key.
         }
         LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+    }
+
+    /**
+     * Returns the key's {@code ModifyIndex}, or 0 if the key does not exist or the read is
+     * rejected.
+     */
+    private static long modifyIndex(RegistryClient client)
+            throws IOException, InterruptedException {
+        var response = client.get(KEY, WRITE_TIMEOUT);
+        return response.isOk() ? Json.tree(response.body()).at("/0/ModifyIndex").asLong() : 0;
     }
 
     private void awaitAll(long number) {
@@ -103,8 +118,13 @@ final class WatchWorkload extends Workload {
                         .forEach(watcher -> {
                             watcher.reported = true;
                             violations.add(
-                                    "%s did not see value %d within %s"
-                                            .formatted(watcher, number, wakeupTimeout));
+                                    "%s did not see value %d within %s; it last saw value %d at index %d"
+                                            .formatted(
+                                                    watcher,
+                                                    number,
+                                                    wakeupTimeout,
+                                                    watcher.lastSeenValue,
+                                                    watcher.index));
                         });
                 return;
             }
