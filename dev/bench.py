@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 
 HOME = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, HOME + '/it-tests/src/test/resources/conformance')
@@ -31,8 +32,29 @@ def resident(process):
         return int(file.read().split()[1]) * os.sysconf('SC_PAGE_SIZE') / 1e6
 
 
+def first_response(program, network, directory):
+    """Returns the seconds from starting a server until it responds to an HTTP request."""
+    address = network + '.1'
+    command = [program, 'agent', '-server', '-bootstrap-expect=1', '-data-dir', directory + '/first', '-bind', address,
+               '-client', address, '-http-port', str(random_calls.HTTP)]
+    begin = time.monotonic()
+    server = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+    try:
+        while server.poll() is None:
+            try:
+                urllib.request.urlopen('http://%s:%d/v1/status/leader' % (address, random_calls.HTTP)).close()
+                return time.monotonic() - begin
+            except OSError:
+                time.sleep(0.005)
+        sys.exit('%s exited with status %d' % (program, server.returncode))
+    finally:
+        server.kill()
+        server.wait()
+
+
 def measure(program, network, directory):
     """Starts a server and a client agent, sends requests to the client agent, and yields the rows of the table."""
+    yield 'first response of a server, s', first_response(program, network, directory)
     begin = time.monotonic()
     side = random_calls.Side(program, network, directory, True)
     try:
