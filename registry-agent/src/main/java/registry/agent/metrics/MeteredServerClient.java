@@ -1,5 +1,7 @@
 package registry.agent.metrics;
 
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
@@ -11,6 +13,7 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     private final ServerClient serverClient;
     private final Metrics metrics;
     private final Series queries;
+    private final Map<String, Series> timers = new ConcurrentHashMap<>();
 
     /** The {@code client.rpc} counter, or null on a server. */
     private final @Nullable Series calls;
@@ -45,7 +48,7 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
             return callAndCount(request);
         } finally {
             if (!name.isEmpty()) {
-                metrics.sample(name).measureSince(startNanos);
+                timers.computeIfAbsent(name, metrics::sample).measureSince(startNanos);
             }
         }
     }

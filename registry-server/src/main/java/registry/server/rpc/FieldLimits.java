@@ -71,7 +71,10 @@ public final class FieldLimits {
                     TEXT_FIELDS.contains(name)
                             ? MAX_TEXT_LENGTH
                             : LONG_FIELDS.contains(name) ? MAX_LONG_FIELD_LENGTH : MAX_NAME_LENGTH;
-            return new Field(name, component.getAccessor(), maxLength);
+            Method accessor = component.getAccessor();
+            // Skip the access check, which costs as much as the call itself.
+            accessor.setAccessible(true);
+            return new Field(name, accessor, maxLength);
         }
 
         @Nullable Object valueIn(Record record) {
@@ -88,13 +91,17 @@ public final class FieldLimits {
                 @Override
                 protected List<Field> computeValue(Class<?> type) {
                     return Stream.of(type.getRecordComponents())
-                            .filter(component -> !component.getType().isPrimitive())
+                            .filter(component -> mayContainText(component.getType()))
                             .map(Field::of)
                             .toList();
                 }
             };
 
     private FieldLimits() {}
+
+    private static boolean mayContainText(Class<?> type) {
+        return !type.isPrimitive() && !type.isEnum() && type != byte[].class;
+    }
 
     /** Returns a proposer that checks each command before it passes the command to {@code next}. */
     public static Proposer enforcedOn(Proposer next) {
