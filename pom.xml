@@ -77,7 +77,7 @@
     <registry.home>${maven.multiModuleProjectDirectory}/target/registry</registry.home>
     <!-- Use only the C1 compiler. The tests finish before C2 pays off, and need half the CPU time without it. -->
     <test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx1g</test.jvm>
-    <!-- The agents in integration tests run for only seconds. These options trade memory for a tenth of their CPU time. -->
+    <!-- The agents in integration tests run for only seconds. These options use more memory and save a tenth of their CPU time. -->
     <agent.jvm>-XX:+UseTransparentHugePages -XX:CompileThresholdScaling=2 -XX:NewSize=16m -Xms48m</agent.jvm>
     <!-- Enables the default errors of Error Prone and NullAway, and disables their warnings. This must be a single argument. -->
     <error-prone>-Xplugin:ErrorProne -XepDisableAllWarnings -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</error-prone>
@@ -197,7 +197,7 @@
         <artifactId>commons-compress</artifactId>
         <version>${commons-compress.version}</version>
         <exclusions>
-          <!-- Tar archives do not need it. -->
+          <!-- Commons Compress does not need commons-codec for tar archives. -->
           <exclusion>
             <groupId>commons-codec</groupId>
             <artifactId>commons-codec</artifactId>
@@ -313,7 +313,7 @@
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
     </dependency>
-    <!-- @GuardedBy. Only the compiler reads it, so it is not shipped. -->
+    <!-- Provides @GuardedBy. Only the compiler reads the annotation, so this jar is not shipped. -->
     <dependency>
       <groupId>com.google.errorprone</groupId>
       <artifactId>error_prone_annotations</artifactId>
@@ -501,7 +501,7 @@
   </build>
 
   <profiles>
-    <!-- `make unit`. Its classes have their own directory, so that `make check` never skips Error Prone for them. -->
+    <!-- The profile for `make unit`. It compiles without Error Prone into a separate directory, so that `make check` never reuses unchecked classes. -->
     <profile>
       <id>unit</id>
       <properties>

@@ -98,7 +98,7 @@ cpu_time() {
     done | awk '{ns += $1 + $2} END {printf "%d", ns / 1000000}'
 }
 
-# Waits until the command $2 succeeds. On a busy host this can take a long time, so there is no fixed timeout. The wait
+# Waits until the command $2... succeeds. On a busy host this can take a long time, so there is no fixed timeout. The wait
 # fails with the message $1 when the agents have been runnable for less than 3 of the last 30 seconds.
 await() {
     failure=$1 tries=0 before=0
@@ -108,7 +108,7 @@ await() {
         tries=$((tries + 1))
         if [ $((tries % 150)) = 0 ]; then
             now=$(cpu_time)
-            # The total decreases when a process exits.
+            # The total decreases when a process exits, so a decrease does not mean that the agents are idle.
             if [ "$now" -ge "$before" ] && [ $((now - before)) -lt 3000 ]; then
                 skip "$failure"
             fi
@@ -183,7 +183,7 @@ for name in server client cli; do
     made=$home/lib/$name.aot
     [ -s "$made" ] || skip "the training run wrote no cache: $(last_log_line "$name")"
     printf '%s\n' "$jdk_build" >"$made.jdk"
-    # Evict the file from the page cache. A file that was just written is cached in 2 MB folios, which a reader maps
-    # whole. That adds 18 MB to the RSS of each process until the next boot.
+    # Evict the file from the page cache. A file that was just written is cached in 2 MB folios, which the kernel maps
+    # into a process in full. That adds 18 MB to the RSS of each process until the next boot.
     sync "$made" && dd if="$made" iflag=nocache count=0 2>/dev/null || true
 done

@@ -44,7 +44,8 @@ find "$source" -path '*/src/main/java/*' -name '*.java' >"$source/files"
 for resources in "$source"/*/src/main/resources; do
     cp -R "$resources/." "$source/classes"
 done
-# Put all modules into the jar that the launcher runs. The other module jars in its manifest do not exist.
+# Put all modules into the jar that the launcher runs. Its manifest still lists the other module jars, which the JVM
+# ignores because they do not exist.
 jar=$(sed -n 's,.*"$home/lib/\(.*\.jar\)".*,\1,p' "$to/bin/registry")
 (cd "$source" && "$JAVA_HOME/bin/jar" --extract --file "$OLDPWD/target/registry/lib/registry-cli.jar" META-INF/MANIFEST.MF)
 "$JAVA_HOME/bin/jar" --create --file "$to/lib/$jar" --manifest "$source/META-INF/MANIFEST.MF" -C "$source/classes" .

@@ -26,7 +26,7 @@ for source in $(find ./*/src/test/java -name '*Fuzzer.java' | sort); do
     class=$(echo "$source" | sed 's|.*/src/test/java/||; s|\.java$||; s|/|.|g')
     work=target/fuzz/$name
     mkdir -p "$work/corpus"
-    # The small heap turns an allocation by a forged length into a failure.
+    # The heap is small, so that a decoder that allocates a buffer for a forged length field fails with OutOfMemoryError.
     if "${JAVA_HOME:+$JAVA_HOME/bin/}java" -Xmx256m -XX:+UseSerialGC -XX:-OmitStackTraceInFastThrow \
         -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
         -Dregistry.corpus="$work/corpus" -cp "$classpath:target/registry/lib/*" com.code_intelligence.jazzer.Jazzer \

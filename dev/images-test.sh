@@ -37,7 +37,7 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# Waits until the command prints $1.
+# Waits at most three minutes until the command $2... succeeds and prints exactly $1.
 await() {
     local expected=$1 deadline=$((SECONDS + 180)) actual
     shift

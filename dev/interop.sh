@@ -149,7 +149,7 @@ npm_packages() {
         npm install --no-audit --no-fund consul1@npm:consul@1.2.0 consul2@npm:consul@2.0.1 >>"$RUN/fetch.log" 2>&1
 }
 
-# Prints the sources that are newer than the build output $1.
+# Prints the sources of the Maven project $2 that are newer than the build output $1, or "all" if $1 does not exist.
 newer() {
     if [ -f "$1" ]; then
         find "$2/pom.xml" "$2/src" -newer "$1" -type f
@@ -222,8 +222,9 @@ agent_prefix "" { policy = "read" } node_prefix "" { policy = "read" }' ;;
     esac
 }
 
-# Creates the token of a client. DNS queries carry no token, so the anonymous token gets their permissions.
-# python3-consul and Nomad's templates omit the token from some requests, so it also becomes the agent's default token.
+# Creates the token of a client. A client without ACL rules, such as a DNS resolver, gets no token; the anonymous
+# token gets the DNS permissions instead. python3-consul, Ansible and Nomad's templates omit the token from some
+# requests, so their token also becomes the agent's default token.
 grant() {
     local acl="$HERE/target/registry/bin/registry acl" default= templates=
     [ "$1" = nomad ] && templates="-templated-policy builtin/nomad-server -templated-policy builtin/nomad-client"
@@ -348,7 +349,7 @@ client() {
 }
 
 ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent datacenters consul vault nomad nomad-identity terraform go testutil dnsmasq unbound haproxy ansible patroni"
-# From conda-forge.
+# The clients that need a program from conda-forge.
 CONDA="datacenters consul vault nomad nomad-identity terraform go testutil"
 REQUESTS="python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna"
 start_agent

@@ -148,7 +148,8 @@ say() {
     printf '%4d s  %s\n' "$SECONDS" "$*"
 }
 
-# Runs the shell blocks of the page $1, or only those of its section $2, on the hosts that each block names. KEY is replaced by a gossip key.
+# The function follow runs the shell blocks of the documentation page $1, or only those of its section $2, on the hosts
+# that each block names. It replaces KEY with a gossip key.
 declare -i blocks=0
 install_page=docs/getting-started/install.md
 cluster_page=docs/getting-started/cluster.md
@@ -219,7 +220,7 @@ part_one() {
     say 'one: ok'
 }
 
-# Runs a Consul and HAProxy recipe from 2014 without changes.
+# Checks that the commands of a 2014 article about Consul and HAProxy work without changes.
 part_article() {
     boot article 10.0.0.11
     on_host article 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb haproxy python3' >"$work/last" 2>&1 || die "$(cat "$work/last")"
@@ -374,7 +375,7 @@ scrape_configs:
 END
     "$prometheus/prometheus" --config.file="$work/prometheus.yaml" --storage.tsdb.path="$work/tsdb" \
         --web.listen-address=127.0.0.1:9090 >"$work/prometheus.log" 2>&1 &
-    # Write latency depends mostly on the host that runs the test.
+    # Ignore RegistrySlowWrites, because write latency depends mostly on the host that runs the test.
     local firing='ALERTS{alertstate="firing",alertname!="RegistrySlowWrites"}'
     query() { curl -sf --data-urlencode "query=$1" "$api/query" | jq -r '.data.result[] | .metric.alertname // .metric.__name__' | sort -u; }
     for name in $(grep -oE '(consul|registry_haproxy)_[A-Za-z_]+' "$work/rules.yaml" | grep -vE 'agent_tls|snapshot_agent' | sort -u); do
@@ -422,8 +423,8 @@ part_rpm() {
     say 'rpm: ok'
 }
 
-# Runs each command of docs/guides/migrate-from-consul.md on a server with data from a real Consul. A script that copies
-# a saved snapshot replaces the consul binary.
+# Runs each command of docs/guides/migrate-from-consul.md on a server with data from a real Consul. The consul binary is
+# a stub script that copies a saved snapshot.
 part_migration() {
     local data=consul-data/src/test/resources/consul line inside=
     boot migration 10.0.0.13

@@ -33,7 +33,7 @@ libraries() {
     [ ! -e "$home/lib/$1.cdx.json" ] || cp -p "$home/lib/$1.cdx.json" "$2"
 }
 
-# Copies the files in lib that both launchers use to the directory $1: all except jars, AOT caches and library lists.
+# Copies the files that both launchers use to the directory $1. These are the files in lib except jars, AOT caches and SBOMs.
 launcher_files() {
     find "$home/lib" -maxdepth 1 -type f ! -name '.*' ! -name '*.jar' ! -name '*.aot*' ! -name '*.cdx.json' -exec cp -p {} "$1" \;
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Collects the release artifacts in target/release, from target/dist, target/packages and the distribution with a Java
-# runtime in $1. Fails if an artifact is missing. Requires jq and sha256sum.
+# Collects the release artifacts in target/release, from target/dist, target/packages and $1, the distribution with a
+# Java runtime. Fails if an artifact is missing. Requires jq and sha256sum.
 set -eu
 
 home=$1 out=target/release

@@ -109,7 +109,7 @@ await() {
     done
 }
 
-# Reports processes that have exited. The demo fails unless the process is a backend.
+# Reports processes that have exited. If such a process is not a backend, the demo stops with an error.
 check_children() {
     local name
     for name in "${!pids[@]}"; do
@@ -133,7 +133,7 @@ stop() {
     stopping=1
     trap '' INT TERM HUP PIPE
     ((${#pids[@]} == 0)) || say "stopping"
-    # Stop registry-haproxy and HAProxy first, then the agents and backends that they depend on.
+    # Stop registry-haproxy first, which also stops HAProxy, and then the agents and backends that they depend on.
     for name in registry-haproxy agent agent-2 backend-{1..6}; do
         [[ -n ${pids[$name]-} ]] || continue
         kill "${pids[$name]}" 2>/dev/null

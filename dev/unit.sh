@@ -22,7 +22,7 @@ if [ -z "$modules" ]; then
     echo "No test class matches \"$class\". Expected a class name such as KvEndpointTest." >&2
     exit 2
 fi
-# Compile only the named test class. The exception is consul-data, whose tests use helpers from another module.
+# Compile only the named test class. In consul-data, compile all tests, because they use helpers from another module.
 case $modules in
 *consul-data*) class='*' ;;
 esac

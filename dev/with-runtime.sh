@@ -1,6 +1,7 @@
 #!/bin/sh
 # Copies the distribution in $1 to $2, and adds a minimal Java runtime for the platform of JAVA_HOME and AOT caches
-# created with that runtime. AOT=no skips the caches. Everything else is reproducible, including timestamps.
+# created with that runtime. AOT=no skips the caches. Apart from the caches, the output is reproducible, including
+# its timestamps.
 set -eu
 
 dist=$1 home=$2 runtime=target/runtime
@@ -31,7 +32,7 @@ if ! made_of | cmp -s - "$runtime.made-of"; then
     rm -rf "$runtime"
     # A distinct implementor name keeps the launcher from using this runtime's AOT caches with the full JDK.
     sed 's/^IMPLEMENTOR="/&registry with modules of /' "$JAVA_HOME/release" >"$runtime.release"
-    # The modules of Debian's JDK, which the Dockerfile uses, contain 700 MB of native debug symbols.
+    # Exclude the .debuginfo files. In Debian's JDK, which the Dockerfile uses, they hold 700 MB of native debug symbols.
     "$JAVA_HOME/bin/jlink" --add-modules "$modules" --strip-debug --no-header-files --no-man-pages --compress $compress \
         --exclude-files '**.debuginfo' --release-info "$runtime.release" --output "$runtime"
     rm "$runtime.release" "$runtime/bin/jwebserver" "$runtime/lib/jrt-fs.jar"

@@ -12,7 +12,7 @@
   <description>A library that starts a cluster for the tests of Java applications</description>
 
   <properties>
-    <!-- The oldest Java version of the tests that use this library. The agents run on the bundled runtime. -->
+    <!-- The oldest Java version on which applications can use this library. The agents run on the bundled runtime. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>
 

@@ -22,7 +22,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A preference lets the example run on a single node. In production, make this rule required.
+      # The anti-affinity rule is only preferred, so that the example can run on a single node. In production, make it required.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

@@ -21,7 +21,8 @@ start() {
     trap 'kill "${STARTED[@]}" 2>/dev/null; wait 2>/dev/null' EXIT
 }
 
-# Reruns a command until its output contains TEXT, for about a minute: wait_for_output TEXT COMMAND...
+# Reruns a command until its output contains TEXT, and exits with an error after about a minute:
+#   wait_for_output TEXT COMMAND...
 wait_for_output() {
     local text=$1 output
     shift
@@ -34,7 +35,7 @@ wait_for_output() {
     exit 1
 }
 
-# Send requests to the agent with the operator token.
+# get and put send requests to the agent with the operator token.
 get() { curl -s -H "X-Consul-Token: $OPERATOR_TOKEN" "$AGENT/v1/$1"; }
 put() {
     curl -sf -o /dev/null -H "X-Consul-Token: $OPERATOR_TOKEN" -X PUT -d "${2-}" "$AGENT/v1/$1" && return

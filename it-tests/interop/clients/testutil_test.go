@@ -12,7 +12,7 @@ import (
 
 func start(t *testing.T, bootstrap bool) *testutil.TestServer {
 	var server *testutil.TestServer
-	// testutil times out after two seconds, which a start can exceed on a busy host. Consul's tests also retry.
+	// Retry, as Consul's tests do. testutil waits only two seconds for a server to start, which a busy host can exceed.
 	retry.RunWith(retry.ThreeTimes(), t, func(r *retry.R) {
 		var err error
 		server, err = testutil.NewTestServerConfigT(t, func(config *testutil.TestServerConfig) {

@@ -31,5 +31,5 @@ ui_config { enabled = true }
 # Enables ACLs. "warn" allows the requests that "deny" would deny, and records them. See docs/guides/enable-acls.md.
 # acl { enabled = true  default_policy = "warn" }
 
-# Allows script checks that are registered through the HTTP API. Script checks in configuration files are allowed by default.
+# Set this to true to allow registering script checks through the HTTP API. Script checks in configuration files are allowed by default.
 # enable_script_checks = false

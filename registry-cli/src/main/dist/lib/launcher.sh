@@ -100,7 +100,8 @@ run_as_child() {
     done
 }
 
-# Replaces the shell with a JVM that runs the main class $1 from the jar $2 with the remaining arguments.
+# Runs the main class $1 from the jar $2 with the remaining arguments, and does not return. The JVM replaces the shell,
+# unless the shell is PID 1 (see run_as_child).
 exec_java() {
     main=$1 jar=$2
     shift 2
@@ -121,7 +122,8 @@ exec_java() {
     # Reasons for the JVM options:
     # - UsePerfData is off to avoid /tmp/hsperfdata and a thread that wakes up 20 times per second. jcmd still works.
     # - The collector and the class path must match those of the AOT training run (dev/aot.sh).
-    # - Compact object headers are off. They would save a tenth of the heap, but aligning 8,000 classes costs 3 MB more.
+    # - Compact object headers are off. They would save a tenth of the heap, but the class alignment that they require
+    #   costs an extra 3 MB for 8,000 classes.
     # - AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
     # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its pages stay clean and shared.
     # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from

@@ -66,10 +66,10 @@ services:
     # server_tls: {ca: "@system-ca", name: web.internal, verify: required}
     # mode: http                  # or tcp
     # balance: roundrobin         # or leastconn, random, source, ...
-    # servers: slots              # dynamic adds and deletes servers at runtime instead of preallocating them
+    # servers: slots              # "dynamic" adds and deletes servers at runtime instead of preallocating them
     # slots: 8                    # number of preallocated servers; exceeding it causes one reload
-    # health: passing             # warning also sends traffic to instances that have a warning check
-    # weights: registration       # equal ignores the registered weights
+    # health: passing             # "warning" also sends traffic to instances that have a warning check
+    # weights: registration       # "equal" ignores the registered weights
     # split: [{tags: [canary], percent: 5}]   # fixed percentages of the traffic for subsets of the instances
     # single_writer: false        # true sends all traffic to one instance, the same one in every HAProxy
     # drain: 30s                  # how long connections to a removed instance may stay open

@@ -19,7 +19,7 @@ const directGrants = holder => [
     ]),
 ];
 
-/** Returns the holder's roles, each with its grants if `roles` contains it. */
+/** Returns the holder's roles from `roles`. For a role that is not there, returns only the link. */
 const rolesOf = (holder, roles) =>
     (holder.Roles ?? []).map(link => roles.find(role => role.ID === link.ID) ?? link);
 

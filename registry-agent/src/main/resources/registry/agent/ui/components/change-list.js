@@ -17,7 +17,7 @@ import {Link, Name, NodeLink, Time} from './text.js';
  * @param {Result} props.result a result of /v1/health/history
  * @param {string} props.search
  * @param {string} [props.title]
- * @param {function(object): boolean} [props.isDimmed] selects changes that are only context
+ * @param {function(object): boolean} [props.isDimmed] selects the changes to show dimmed
  */
 export function RecentChanges({title = 'Recent changes', result, search, isDimmed = () => false}) {
     const changes = (result.data ?? []).filter(change => matches(search, changeTerms(change)));
@@ -48,7 +48,7 @@ function Subject({change}) {
         <small><${Name} text=${instance}/></small>`;
 }
 
-/** One change, or consecutive changes of one check, which are described by the worst of them. */
+/** A row for one change, or for consecutive changes of one check. It shows the worst status. */
 function Change({changes, dimmed}) {
     const [latest] = changes;
     const descriptions = changes.map(describeChange);

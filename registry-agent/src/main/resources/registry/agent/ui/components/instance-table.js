@@ -77,7 +77,7 @@ const columns = onNode => [
     },
 ];
 
-/** `entries` are as in /v1/health/service. With `onNode`, a service column replaces the node. */
+/** `entries` are as in /v1/health/service. With `onNode`, rows name services, not nodes. */
 export function InstanceTable({entries, search, onNode}) {
     const rows = entries.map(toRow).filter(row => !search || matches(search, rowTerms(row)));
     return html`

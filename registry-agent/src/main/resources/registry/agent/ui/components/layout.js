@@ -101,7 +101,7 @@ function Identity() {
 
 const hasNoLeader = () => healthSummary()?.Leader === false;
 
-/** Warns that the page is not current. `showsSummary` is true if the page itself says why. */
+/** Warns that the data is stale. `showsSummary` is true if the page already shows the cause. */
 function StaleDataBanner({showsSummary}) {
     const error = staleDataError();
     let text;

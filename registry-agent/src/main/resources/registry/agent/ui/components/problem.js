@@ -24,7 +24,7 @@ const ProblemLink = ({problem, text = problem.Message}) =>
 /** @param {{group: object}} props one of the groups that `groupProblems` returns */
 export function ProblemCard({group: {problem, effects, remediation}}) {
     const status = problemStatus(problem);
-    // A long message has the form "SUMMARY: DETAILS". A node's details are its effects.
+    // A long message has the form "SUMMARY: DETAILS". For a node, the effects replace the details.
     const isSplit = effects.length > 0 || ['servers', 'haproxy'].includes(problem.Kind);
     const [title, details] = isSplit ? problem.Message.split(/: (.*)/s) : [problem.Message];
     const visibleCauses = problem.Causes.filter(cause =>
@@ -102,7 +102,7 @@ function Effects({effects}) {
 /** A command in double quotes, as in: run "registry leave" on each server. */
 const QUOTED_COMMAND = /"((?:journalctl|registry) [^"]+)"/;
 
-/** A command after a colon. It ends with its sentence, but not inside a quoted argument. */
+/** A command after a colon. It ends at the first ". " outside quotes, or at the end of the text. */
 const TRAILING_COMMAND = /(?<=: )((?:curl|journalctl|registry) (?:'[^']*'|\\.|[^'\\])+?)(?:\. |$)/;
 
 const COMMAND = new RegExp(`${QUOTED_COMMAND.source}|${TRAILING_COMMAND.source}`);

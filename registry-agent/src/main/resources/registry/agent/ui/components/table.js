@@ -48,7 +48,7 @@ function ShowMore({remaining, onShow}) {
         </button>`;
 }
 
-/** Returns how many of `total` rows to render, and a button for more unless that is all. */
+/** Returns how many of `total` rows to render, and a "Show more" button if rows remain. */
 function useRowLimit(total) {
     const [limit, setLimit] = useState(CHUNK_SIZE);
     const onShow = () => setLimit(current => current + CHUNK_SIZE);

@@ -138,8 +138,8 @@ function Diagram({backend, status, entries}) {
 }
 
 /**
- * Curves between the backend and a column of equally high rows. The width of a curve represents
- * its share, and a curve without traffic is dashed.
+ * Curves that connect the backend to a column of rows of equal height. The width of a curve shows
+ * its share of the traffic, and a curve without traffic is dashed.
  */
 function Connectors({shares, converging}) {
     const curve = (share, row) => {
@@ -173,7 +173,7 @@ function Route({route}) {
         </div>`;
 }
 
-/** Formats the error rate, which reports round down to a multiple of 10%. */
+/** Formats the error rate. registry-haproxy rounds it down to a multiple of 10%. */
 export function formatErrorRate(backend) {
     if (isUnavailable(backend)) {
         return '100%';

@@ -53,7 +53,7 @@ export const aclHref = (kind, id) => `#/acls/${kind.plural}${id ? url`/${id}` : 
 
 export const aclPath = (kind, id) => `/v1/acl/${kind.singular}${id ? url`/${id}` : ''}`;
 
-/** Returns a string that is equal for values that differ only in order or in empty parts. */
+/** Serializes a value for comparison, ignoring the order of its items and any empty items. */
 function canonical(value) {
     if (typeof value !== 'object' || value === null) {
         return value ? JSON.stringify(value) : '';
@@ -72,7 +72,7 @@ const differs = (one, other, field) => canonical(one[field]) !== canonical(other
 export const editedFields = (base, draft) =>
     Object.keys(draft).filter(field => differs(base, draft, field));
 
-/** Another client has changed a field that the user has also edited. */
+/** Thrown when another client has changed a field that the user has also edited. */
 export class ConflictError extends Error {
     constructor(current, fields) {
         const values = fields.map(field => `${field}: ${display(current[field])}`).join('\n');

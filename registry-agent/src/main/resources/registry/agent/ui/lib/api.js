@@ -22,7 +22,7 @@ export function absoluteUrl(path) {
     return new URL(target.slice(1), baseUrl);
 }
 
-/** Returns the secret of the signed-in token, or an empty string. It lasts as long as the tab. */
+/** Returns the signed-in token's secret, or an empty string. It is kept until the tab closes. */
 export const storedToken = () => sessionStorage.getItem(TOKEN_HEADER) ?? '';
 
 export function storeToken(secret) {

@@ -18,7 +18,7 @@ export function decodeUtf8(bytes) {
     }
 }
 
-/** Restores CRLF line endings, which a textarea converts to LF, if the original has no others. */
+/** Converts line endings back to CRLF if `original` uses only CRLF. A textarea returns LF. */
 export function withLineEndingsOf(original, text) {
     const usesOnlyCrlf = original.includes('\r\n') && !/(^|[^\r])\n/.test(original);
     return usesOnlyCrlf ? text.replace(/\r?\n/g, '\r\n') : text;

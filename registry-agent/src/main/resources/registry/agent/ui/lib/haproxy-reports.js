@@ -6,7 +6,7 @@ import {problemOf, query} from './store.js';
 export const REPORT_PREFIX = 'registry-haproxy/';
 export const HAPROXY_REPORTS = `/v1/kv/${REPORT_PREFIX}?recurse`;
 
-/** The error rate from which the health summary considers a service down. */
+/** The error rate at or above which the health summary considers a service down. */
 const DOWN_ERROR_PERCENT = 90;
 
 /** The fields of a report, with their defaults. An array contains the template of its items. */

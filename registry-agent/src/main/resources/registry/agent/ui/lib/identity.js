@@ -5,10 +5,10 @@ import {healthSummary, query, reset} from './store.js';
 
 const TOKEN_SELF = '/v1/acl/token/self?stale';
 
-/** The status of every ACL endpoint while ACLs are disabled. */
+/** The HTTP status that every ACL endpoint returns while ACLs are disabled. */
 const ACLS_DISABLED = 401;
 
-/** The paths that every page polls to know the identity. */
+/** The paths that every page polls to identify the current token. */
 export const IDENTITY_PATHS = [TOKEN_SELF];
 
 export const isSignedIn = () => storedToken() !== '';

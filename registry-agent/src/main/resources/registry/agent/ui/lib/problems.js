@@ -10,7 +10,8 @@ function rootCausesOf(problem, nodeProblems) {
         return nodeProblems.filter(node =>
             node.Name === problem.Name && node.Causes[0].CheckID === SERF_HEALTH);
     }
-    // The server suppresses a service that only nodes degrade, unless its requests fail in HAProxy.
+    // The server marks a degraded service as Suppressed if failing nodes are the only cause and its
+    // requests do not fail in HAProxy. Any other degraded service has a cause of its own.
     const hasOwnCause = problem.Kind === 'service' && problem.Healthy > 0 && !problem.Suppressed;
     if (problem.Kind === 'node' || hasOwnCause) {
         return [];
@@ -23,7 +24,7 @@ function rootCausesOf(problem, nodeProblems) {
 /**
  * Returns one group for each root cause, most severe first.
  *
- * A problem that only failing nodes cause has no group of its own. It is one of the `effects` of
+ * A problem caused only by failing nodes has no group of its own. It is one of the `effects` of
  * each of those nodes. Every remediation appears once, preferably in the group of a node.
  *
  * @returns {{problem: object, effects: object[], remediation?: string}[]}

@@ -3,10 +3,10 @@
 /** The ID of the check that reports whether a node's agent is reachable. */
 export const SERF_HEALTH = 'serfHealth';
 
-/** Sort order. Failures come before maintenance, which is intentional. */
+/** The statuses in sort order. Failures come before maintenance, because maintenance is planned. */
 export const STATUSES = ['critical', 'warning', 'maintenance', 'unknown', 'passing'];
 
-/** The order in which checks determine a status. Maintenance explains any other failure. */
+/** The precedence of check statuses. Maintenance comes first, because it explains any failure. */
 const PRECEDENCE = ['maintenance', 'critical', 'warning'];
 
 const STATUS_BY_HEALTH_STATE = {
@@ -30,7 +30,7 @@ export const checkOutput = check =>
 export const combinedStatus = checks =>
     PRECEDENCE.find(status => checks.some(check => checkStatus(check) === status)) ?? 'passing';
 
-/** Returns the status of a health summary or of one of its problems. No problem is passing. */
+/** Returns the status of a health summary or a problem, or "passing" if `problem` is undefined. */
 export const problemStatus = problem => STATUS_BY_HEALTH_STATE[problem?.State] ?? 'passing';
 
 /** Returns a sort key that puts the most urgent status first. */

@@ -176,7 +176,7 @@ async function watch(signal) {
     }
 }
 
-/** Blocks for up to two seconds. Returns an empty object if the request fails. */
+/** Fetches the indexes with a two-second blocking query. Returns an empty object on failure. */
 function fetchIndexes(minIndex, signal) {
     // Any server can respond, unless it is partitioned from a cluster that still has a leader.
     const consistency = summary?.Leader === false ? 'stale' : 'stale&max_stale=5s';

@@ -16,7 +16,7 @@ import {kvBreadcrumbs, parentPrefix} from './kv-list.js';
 
 const MAX_HEX_DUMP_BYTES = 4_096;
 
-/** The suggested command reads a longer value from a file. */
+/** The longest value that the suggested command includes. It reads longer values from a file. */
 const MAX_INLINE_VALUE_LENGTH = 60;
 
 const keyPath = key => url`/v1/kv/${key}`;
@@ -77,7 +77,7 @@ function Editor({name, pair, stored, size}) {
     const isEdited = text !== base.text && text !== stored;
     const hasConflict = isEdited && index !== base.index && stored !== base.text;
     useEffect(() => {
-        // Follow a new stored value, such as this editor's own write, unless it conflicts.
+        // Rebase on a new stored value, such as this editor's own write, unless edits conflict.
         if (index !== base.index && !hasConflict) {
             rebase(isEdited ? text : stored);
         }

@@ -80,7 +80,7 @@ const GettingStarted = () => html`
         <${DocsLink} page="guides/register-services.md">How to register services<//>
     <//>`;
 
-/** The word for the number of services or nodes that have each status. */
+/** The label that follows a count of services or nodes, by status, as in "2 down". */
 const SERVICE_WORDS = {critical: 'down', warning: 'degraded', maintenance: 'in maintenance'};
 const NODE_WORDS = {critical: 'failing', warning: 'failing', maintenance: 'in maintenance'};
 

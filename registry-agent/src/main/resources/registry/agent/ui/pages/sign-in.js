@@ -18,7 +18,7 @@ export const isSignInRequired = () =>
 
 export const signInPage = {title: () => 'Sign in', View: SignIn};
 
-/** Opens the Overview, unless the sign-in page only replaces the page that the user wanted. */
+/** Opens the Overview if the route is #/sign-in. Any other route stays, so its page appears. */
 function leave() {
     if (currentRoute().section === 'sign-in') {
         navigate('#/');
