@@ -28,11 +28,15 @@ import registry.server.authmethod.AuthMethodOp;
 import registry.server.state.Op;
 
 /**
- * Converts the tokens, policies and roles in Consul's snapshots and Raft log to operations on the
- * state.
+ * Converts the ACL tokens, policies and roles in Consul's snapshots and Raft log to state store
+ * operations. It also converts the log entries that delete these objects, auth methods or binding
+ * rules.
  */
 final class AclImporter {
-    /** The seconds from the start of year 1, which is Go's epoch, to the Unix epoch. */
+    /**
+     * The number of seconds between Go's zero time, which is the start of year 1, and the Unix
+     * epoch.
+     */
     private static final long SECONDS_TO_1970 = 62_135_596_800L;
 
     private AclImporter() {}

@@ -21,10 +21,10 @@ import registry.server.state.Keys;
 import registry.server.state.Op;
 
 /**
- * Converts the auth methods and binding rules in Consul's snapshots and Raft log to operations on
- * the state. If the registry's API would reject an auth method, the method and its binding rules
- * are skipped. The tokens that it issued are still imported, so that running workloads keep their
- * access.
+ * Converts the auth methods and binding rules in Consul's snapshots and Raft log to state store
+ * operations. If the registry's API would reject an auth method, the method and its binding rules
+ * are skipped. The tokens that a skipped method issued are still imported, so that running
+ * workloads keep their access.
  */
 final class AuthMethodImporter {
     private AuthMethodImporter() {}
@@ -85,7 +85,11 @@ final class AuthMethodImporter {
         return AclImporter.all(ops);
     }
 
-    /** Deletes the binding rules of skipped auth methods. Apply it after all other operations. */
+    /**
+     * Returns an operation that deletes every binding rule whose auth method does not exist, for
+     * example because the method was skipped. Apply it after all auth methods and binding rules
+     * have been imported.
+     */
     static Op<?> deleteOrphanedRules() {
         return tx -> {
             for (BindingRule rule : List.copyOf(tx.table(RULES).rows().values())) {

@@ -84,8 +84,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     }
 
     /**
-     * Visits the keys and values of a bucket in byte order. Does nothing if the bucket does not
-     * exist.
+     * Passes each key and value of a top-level bucket to {@code visitor}, in the lexicographic
+     * order of the keys. Does nothing if the bucket does not exist.
      */
     void forEach(String bucket, IOBiConsumer<byte[], byte[]> visitor) throws IOException {
         byte[] name = bucket.getBytes(StandardCharsets.UTF_8);

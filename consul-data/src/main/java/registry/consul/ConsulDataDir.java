@@ -162,7 +162,11 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         }
     }
 
-    /** Passes a command to the visitor, reassembling it first if it spans several entries. */
+    /**
+     * Passes the command in {@code entry} to {@code commands}. If the command is split across
+     * several log entries, its chunks are buffered in {@code partialCommands} until the last one
+     * has been read. A command whose first chunk is missing is skipped.
+     */
     private static void command(
             RaftEntry entry,
             Map<Long, ByteArrayOutputStream> partialCommands,

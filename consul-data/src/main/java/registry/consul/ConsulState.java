@@ -57,8 +57,9 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Opens a Consul snapshot archive or data directory, and verifies its checksums. Use {@link
-     * #isAt} first to check that the path is one of the two.
+     * Opens a Consul snapshot archive or data directory, and verifies the snapshot's checksums. In
+     * a data directory, snapshots with a wrong checksum are skipped. Use {@link #isAt} first to
+     * check that the path is an archive or a data directory.
      *
      * @throws IOException if the data is corrupt or in an unsupported format
      */
@@ -146,7 +147,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Rejects a state that is too large, because running out of memory would terminate the process.
+     * Throws an {@code IOException} if the state is larger than half of the heap. Importing such a
+     * state could exhaust the heap, which would terminate the process.
      */
     static void requireEnoughHeap(long bytes, long heap) throws IOException {
         if (bytes > heap / 2) {

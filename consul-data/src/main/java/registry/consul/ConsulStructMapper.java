@@ -18,9 +18,10 @@ final class ConsulStructMapper {
     private ConsulStructMapper() {}
 
     /**
-     * Converts a struct to a record.
+     * Converts the JSON form of a Go struct to an instance of {@code type}.
      *
-     * @throws JsonProcessingException if the value is missing or has another type
+     * @throws JsonProcessingException if the value is missing or cannot be converted to {@code
+     *     type}
      */
     static <T> T record(JsonNode value, Class<T> type) throws JsonProcessingException {
         for (JsonNode definition : value.findValues("Definition")) {

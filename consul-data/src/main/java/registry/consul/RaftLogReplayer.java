@@ -84,8 +84,9 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     }
 
     /**
-     * Returns the final state. Session TTLs restart, and token expiry is scheduled from the current
-     * time.
+     * Finishes the replay and returns the final state. This method restarts session TTLs, deletes
+     * expired tokens, schedules the expiry of the remaining tokens, and deletes binding rules whose
+     * auth method does not exist.
      */
     State state() {
         apply(state.index() + 1, new SessionOp.ResetTtls(0));

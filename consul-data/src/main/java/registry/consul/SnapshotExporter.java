@@ -47,8 +47,8 @@ import registry.server.state.State;
 
 /**
  * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps,
- * lists, strings, byte arrays, numbers and booleans. As in Consul's own snapshots, a row also
- * contains the fields that are not set.
+ * lists, strings, byte arrays, numbers and booleans. As in Consul's own snapshots, most unset
+ * fields are written with their zero values instead of being omitted.
  */
 record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     private static final String CONSUL = "consul";

@@ -30,8 +30,8 @@ class AwaitedNodeTest {
     }
 
     /**
-     * Imports a Consul snapshot with the agents n1 and n2. The node n2 has the service web and
-     * holds a lock.
+     * Creates a Consul snapshot with the agents n1 and n2, and returns the result of importing it.
+     * The node n2 has an instance of the service web and a session that holds a lock.
      */
     private ConsulState.Imported importTwoAgents() throws Exception {
         Path file = dir.resolve("consul.snap");

@@ -23,7 +23,10 @@ import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessageUnpacker;
 import registry.server.TestServer;
 
-/** Tests that importing and then exporting a snapshot reproduces the rows that Consul wrote. */
+/**
+ * Tests the export of registry snapshots to Consul's format. The tests compare the exported rows
+ * with snapshots that Consul wrote, and verify that the exported archive is complete.
+ */
 class ConsulExportTest {
     /**
      * The row types that the comparison ignores. Consul servers generate these rows themselves, so
@@ -47,7 +50,10 @@ class ConsulExportTest {
         return file;
     }
 
-    /** Returns the rows of an archive in sorted order, each normalized by {@link #encoding}. */
+    /**
+     * Returns the rows of an archive in sorted order, each normalized by {@link #encoding}. Rows of
+     * the types in {@code SERVER_GENERATED_TYPES} are omitted.
+     */
     private static List<String> rows(Path archive) throws IOException {
         byte[] state = ConsulFiles.state(archive);
         MessageUnpacker in = MessagePack.newDefaultUnpacker(state);
@@ -115,7 +121,10 @@ class ConsulExportTest {
                 .isEqualTo(keys(ConsulFiles.archive("plain")));
     }
 
-    /** Returns the field names of the first row of each type, in file order. */
+    /**
+     * Returns the field names of the first row of each type, in file order. The types in {@code
+     * SERVER_GENERATED_TYPES} are omitted.
+     */
     private static Map<String, List<String>> keys(Path archive) throws IOException {
         var keys = new TreeMap<String, List<String>>();
         StateFile.read(

@@ -31,7 +31,10 @@ final class ConsulFiles {
         return DIRECTORY.resolve(name + ".snap");
     }
 
-    /** Unpacks the data directory into {@code to}. */
+    /**
+     * Unpacks the recorded data directory with the given name into {@code to}, and returns the path
+     * of the unpacked directory.
+     */
     static Path dataDir(String name, Path to) throws IOException {
         try (InputStream in =
                 new BufferedInputStream(

@@ -30,8 +30,9 @@ import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
 /**
- * Tests that data recorded from Consul is imported, and that the server then returns the same
- * responses as Consul did.
+ * Tests reading and importing Consul's snapshots and data directories. After an import, the server
+ * must return the same responses as Consul did. Corrupt, unrelated or oversized input must be
+ * rejected.
  */
 class ConsulStateTest {
     @TempDir private Path dir;

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 
 /**
- * An agent that runs as a process of the packaged distribution, with its own ports and data
- * directory. The process can be stopped and restarted. {@link Builder#start} and {@link #restart}
- * block until the agent {@linkplain #isReady is ready}.
+ * An agent that is launched from the packaged distribution as a separate process, with its own
+ * ports and data directory. The process can be stopped and restarted. {@link Builder#start} and
+ * {@link #restart} block until the agent {@linkplain #isReady is ready}.
  *
  * <p>This class is not thread-safe, except for {@link #client}, {@link #http} and {@link #log}.
  */
@@ -327,7 +327,8 @@ public final class AgentProcess implements AutoCloseable {
     }
 
     /**
-     * Returns whether the process has exited without a call to {@link #kill} or {@link #awaitExit}.
+     * Returns whether the process has exited unexpectedly. An exit is expected if the test killed
+     * the running process with {@link #kill} or has called {@link #awaitExit}.
      */
     public boolean exitedUnexpectedly() {
         return process != null && !process.isAlive() && !exitExpected;

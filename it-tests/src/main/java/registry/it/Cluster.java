@@ -17,8 +17,8 @@ import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A test cluster with network fault injection. Each server and client agent is a process of the
- * packaged distribution in its own network namespace.
+ * A test cluster with network fault injection. Each server and client agent is launched from the
+ * packaged distribution as a separate process in its own network namespace.
  *
  * <p>If network namespaces are unavailable, each node gets its own loopback address instead. A
  * warning is then printed to standard error, and network faults cannot be injected. When the tests
@@ -99,7 +99,8 @@ public final class Cluster implements AutoCloseable {
         }
 
         /**
-         * Gives each node its own wall clock, for clock skew tests. See {@link Cluster#hasClocks}.
+         * Requests a separate, adjustable wall clock for each node, for clock skew tests. The
+         * clocks are not available on every host, so tests must check {@link Cluster#hasClocks}.
          */
         public Builder clocks() {
             clocks = true;

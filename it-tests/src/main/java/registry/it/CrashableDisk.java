@@ -33,9 +33,10 @@ public final class CrashableDisk implements AutoCloseable {
 
     /**
      * A script that keeps the file system at $1 frozen until standard input is closed. Killing this
-     * JVM also closes standard input. The script accesses the file system through its working
-     * directory, because that reference stays valid after the {@link CleanupReaper} has detached
-     * the mount. The {@code mountpoint} guard prevents freezing the host's own file system.
+     * JVM also closes standard input, which thaws the file system. The script changes into the
+     * mount point and refers to it as {@code .}, because that reference stays valid after the
+     * {@link CleanupReaper} has detached the mount. The {@code mountpoint} check keeps the script
+     * from freezing the host's own file system if the disk is not mounted.
      */
     private static final String FREEZE =
             """
@@ -87,8 +88,8 @@ public final class CrashableDisk implements AutoCloseable {
     }
 
     /**
-     * Simulates a power loss: stops the agents, captures the disk image, kills the agents, and
-     * mounts the captured image at {@link #directory}.
+     * Simulates a power loss: pauses the agents with SIGSTOP, captures the disk image, kills the
+     * agents, and mounts the captured image at {@link #directory}.
      */
     public void cutPower(AgentProcess... agents) throws IOException {
         for (AgentProcess agent : agents) {
@@ -107,12 +108,12 @@ public final class CrashableDisk implements AutoCloseable {
         restoreImage();
     }
 
-    /** Copies the current disk image. */
+    /** Saves a copy of the current disk image for {@code restoreImage}. */
     void captureImage() throws IOException {
         run("cp", "--sparse=always", image.toString(), capturedImage.toString());
     }
 
-    /** Replaces the disk with the captured image. No files may be open on the disk. */
+    /** Replaces the disk with the captured image. All files on the disk must be closed first. */
     void restoreImage() throws IOException {
         unmount();
         run("mv", capturedImage.toString(), image.toString());

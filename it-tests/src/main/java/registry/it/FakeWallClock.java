@@ -80,8 +80,8 @@ final class FakeWallClock implements AutoCloseable {
     }
 
     /**
-     * Sets the offset from the real time, truncated to seconds. A negative offset moves the clock
-     * backward. The change takes effect immediately.
+     * Sets the offset from the real time, truncated to seconds. A negative offset puts the clock
+     * behind the real time. The change takes effect immediately.
      */
     void setOffset(Duration offset) {
         ByteBuffer seconds =

@@ -25,8 +25,8 @@ final class Network implements AutoCloseable {
     private static final AtomicInteger COUNT = new AtomicInteger();
 
     /**
-     * A one-line shell function that deletes the namespaces with the prefix $1 and kills their
-     * processes.
+     * A one-line shell function that deletes every namespace whose name starts with $1, after
+     * killing the processes in that namespace.
      */
     private static final String SWEEP =
             """
@@ -39,7 +39,10 @@ final class Network implements AutoCloseable {
             }
             """;
 
-    /** A script that deletes each namespace whose PID and start time match no running process. */
+    /**
+     * A script that deletes the namespaces left behind by earlier runs. A namespace is stale if the
+     * PID and start time in its name match no running process.
+     */
     private static final String SWEEP_STALE =
             SWEEP
                     + """

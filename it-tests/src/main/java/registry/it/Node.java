@@ -78,7 +78,10 @@ public final class Node {
         return agent;
     }
 
-    /** Returns whether the agent's HTTP API responds, with or without a leader. */
+    /**
+     * Returns whether the agent responds successfully to {@code GET /v1/agent/self}. This does not
+     * require the cluster to have a leader.
+     */
     public boolean isResponding() throws InterruptedException {
         try {
             return client().get("/v1/agent/self", Duration.ofSeconds(5)).isOk();

@@ -23,7 +23,10 @@ public record ProcessStats(Duration cpu, long residentBytes) {
     private static final int UTIME = 11;
     private static final int STIME = 12;
 
-    /** Reads {@code /proc/PID/stat} and {@code /proc/PID/status}. */
+    /**
+     * Returns the current statistics of a process, read from {@code /proc/PID/stat} and {@code
+     * /proc/PID/status}.
+     */
     public static ProcessStats of(long pid) {
         Path proc = Path.of("/proc", Long.toString(pid));
         try {
@@ -75,7 +78,9 @@ public record ProcessStats(Duration cpu, long residentBytes) {
         }
     }
 
-    /** Returns the thread names of the process, which the kernel truncates to 15 characters. */
+    /**
+     * Returns the names of the process's threads. The kernel truncates each name to 15 characters.
+     */
     static List<String> threadNames(long pid) throws IOException {
         var names = new ArrayList<String>();
         try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(pid), "task"))) {

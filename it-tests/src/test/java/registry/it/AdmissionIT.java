@@ -42,9 +42,9 @@ final class AdmissionIT {
     private static Certificates certificates;
 
     /**
-     * A test case. It has the configurations of a server and a client agent, and the expected
-     * access to the server's RPC port for two kinds of peer. Each expected access is one of {@code
-     * server}, {@code client} and {@code rejected}.
+     * A test case that consists of a server configuration, a client agent configuration, and the
+     * access to the server's RPC port that two kinds of peer are expected to get. An access level
+     * is {@code server}, {@code client} or {@code rejected}.
      *
      * @param server the server's settings in addition to {@code encrypt}
      * @param client the client agent's settings in addition to {@code encrypt}
@@ -71,9 +71,9 @@ final class AdmissionIT {
     }
 
     /**
-     * Returns the configurations to test. Each is a space-separated list of boolean settings. A
-     * setting is true unless it has a leading "!". The words "ca" and "cert" are shorthand for the
-     * TLS file settings.
+     * Returns the test cases. The server and client configurations are written as space-separated
+     * lists of boolean settings. A setting is true unless it has a leading "!". The words "ca" and
+     * "cert" are shorthand for the TLS file settings.
      */
     static List<Recipe> recipes() {
         String round1 = "!encrypt_verify_incoming !encrypt_verify_outgoing";

@@ -8,7 +8,10 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Runs a client agent whose advertised address is unreachable, as behind NAT. */
+/**
+ * Tests that a client agent logs the problem when the server cannot reach its advertised address,
+ * as can happen behind NAT.
+ */
 @Tag("soak")
 class AdvertisedAddressIT {
     @Test

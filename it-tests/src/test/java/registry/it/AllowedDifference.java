@@ -22,7 +22,7 @@ record AllowedDifference(String id, Kind kind, String reason) {
     /** The accepted categories of differences. */
     enum Kind {
         /**
-         * A text that Consul gets from a Go library, such as a parser's error message. If the text
+         * Text that Consul gets from a Go library, such as a parser's error message. If the text
          * has a fixed prefix, the registry reproduces only that prefix.
          */
         GO_TEXT("go-text"),

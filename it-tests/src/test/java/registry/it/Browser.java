@@ -47,7 +47,10 @@ public final class Browser implements AutoCloseable {
     private static final Map<String, Integer> KEY_CODES =
             Map.of("Enter", 13, "Escape", 27, "Tab", 9);
 
-    /** Preloading is disabled because it fetches style sheets, which no enabled rule needs. */
+    /**
+     * A script that runs axe-core and returns a description of each accessibility violation.
+     * Preloading is disabled because it fetches style sheets, which no enabled rule needs.
+     */
     private static final String FIND_VIOLATIONS =
             """
             axe.run({preload: false, resultTypes: ['violations']}).then(result =>
@@ -173,7 +176,10 @@ public final class Browser implements AutoCloseable {
         call("Page.navigate", Map.of("url", url));
     }
 
-    /** Evaluates a JavaScript expression in the page, and waits for it if it is a promise. */
+    /**
+     * Evaluates a JavaScript expression in the page and returns its value. If the value is a
+     * promise, waits for it and returns its result.
+     */
     public JsonNode value(String expression) {
         return call(
                         "Runtime.evaluate",

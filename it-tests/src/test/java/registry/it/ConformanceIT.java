@@ -72,9 +72,9 @@ final class ConformanceIT {
     private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
 
     /**
-     * A pattern for the differences to ignore because they only report a field that Consul 1.9.8
-     * does not return. The registry adds {@code Since}, and the other fields come from later Consul
-     * versions.
+     * A pattern that matches the differences caused by extra fields that Consul 1.9.8 does not
+     * return. These differences are ignored. {@code Since} is specific to the registry, and the
+     * other fields come from later Consul versions.
      */
     private static final Pattern ADDED_FIELDS =
             Pattern.compile("\\.(Since|consul-version|SecretID): unexpected \\(");

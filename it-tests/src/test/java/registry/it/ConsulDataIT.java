@@ -16,8 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
 /**
- * Tests importing snapshots and data directories of a real Consul, and exporting a snapshot in
- * Consul's format.
+ * Tests importing snapshots and data directories that were written by Consul, and exporting a
+ * snapshot in Consul's format.
  */
 final class ConsulDataIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");

@@ -238,7 +238,10 @@ final class DamagedDatabaseIT {
         }
     }
 
-    /** Runs the recovery commands exactly as they appear in the log. */
+    /**
+     * Verifies that a single server with a damaged database logs recovery commands, and that
+     * following these commands restores its data.
+     */
     @Test
     void singleServerLogsWorkingRecoveryCommands(@TempDir Path dir) throws Exception {
         try (AgentProcess agent = AgentProcess.agent().dataDir(dir.resolve("data")).start()) {

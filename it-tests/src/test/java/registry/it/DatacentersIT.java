@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient.Response;
 
-/** Tests two federated datacenters that have one server each and use TLS. */
+/**
+ * Tests two federated datacenters that have one server each. Most tests share a pair of servers
+ * that use TLS.
+ */
 final class DatacentersIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -154,7 +157,11 @@ final class DatacentersIT {
         }
     }
 
-    /** Uses gossip encryption without TLS. The datacenters start with different keys. */
+    /**
+     * Verifies that two datacenters that use gossip encryption without TLS federate only while they
+     * have a gossip key in common. The test starts its own servers, which initially have different
+     * keys.
+     */
     @Test
     void federatesOnlyWhileGossipKeyIsShared() throws Exception {
         int[] first = Ports.free(5);

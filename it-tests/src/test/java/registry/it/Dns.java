@@ -37,11 +37,12 @@ public final class Dns {
     }
 
     /**
-     * Returns the A records of a name, or none for NXDOMAIN. The query uses EDNS, so {@code
-     * udp_answer_limit} does not apply.
+     * Returns the A records of a name, or an empty list for NXDOMAIN. The query uses EDNS, so
+     * {@code udp_answer_limit} does not apply.
      *
-     * @param socket connected to the DNS server
-     * @throws IOException on a timeout or any other response code, such as SERVFAIL
+     * @param socket a socket that is connected to the DNS server
+     * @throws IOException if the query times out, or if the response code is neither NOERROR nor
+     *     NXDOMAIN
      */
     public static List<ARecord> lookup(DatagramSocket socket, String name, Duration timeout)
             throws IOException {
@@ -54,7 +55,7 @@ public final class Dns {
         }
         out.write(new byte[] {0, 0, 1, 0, 1});
         int answerOffset = query.size();
-        // The OPT record (RFC 6891, section 6.1.2).
+        // Append the EDNS OPT record (RFC 6891, section 6.1.2).
         out.write(new byte[] {0, 0, 41});
         out.writeShort(MAX_RESPONSE_BYTES);
         out.write(new byte[6]);

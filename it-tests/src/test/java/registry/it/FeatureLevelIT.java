@@ -22,8 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 
 /**
- * Runs two builds in one cluster. The newer one is this distribution plus {@code TrialFeature} at
- * feature level 100, which is above the level of any release.
+ * Tests upgrades and rollbacks in a cluster that runs two builds. The older build is this
+ * distribution. The newer build adds {@code TrialFeature} at feature level 100, which is above the
+ * level of any release.
  */
 final class FeatureLevelIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
@@ -72,7 +73,8 @@ final class FeatureLevelIT {
             assertThat(s1.cli("info").out())
                     .contains("feature_level_required = 1", "feature_level_supported = 100");
 
-            // The next leader knows from the replicated state that the stopped server was upgraded.
+            // Upgrade s3 again, kill it, and change the leader. The new leader must allow the
+            // feature, because the replicated state records that s3 was upgraded.
             restart(s3, newer);
             awaitRecordedLevels("s1=100, s2=100, s3=100", s1);
             s3.kill();

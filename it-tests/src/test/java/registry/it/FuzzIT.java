@@ -41,7 +41,10 @@ final class FuzzIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long MIB = 1024 * 1024;
 
-    /** A request line with a percent sign that is not followed by two hexadecimal digits. */
+    /**
+     * A pattern that matches a request line in which a percent sign is not followed by two
+     * hexadecimal digits.
+     */
     private static final Pattern BAD_ESCAPE = Pattern.compile("[^\\r\\n]*%(?![0-9a-fA-F]{2})");
 
     private static final ObjectMapper JSON = new ObjectMapper();

@@ -122,9 +122,10 @@ final class FuzzInputs {
     /**
      * A generated request.
      *
-     * @param kind the category of malformation
+     * @param kind the way in which the request is malformed
      * @param endOfInput whether the sender half-closes the connection after sending
-     * @param wellFormed whether the request is valid HTTP, so that the agent must respond
+     * @param wellFormed whether the request is known to be valid HTTP, in which case the agent must
+     *     not close the connection without a response
      */
     record Input(String kind, byte[] bytes, boolean endOfInput, boolean wellFormed) {
         /** Returns the kind, the size and the escaped first bytes, for a failure message. */
@@ -162,7 +163,8 @@ final class FuzzInputs {
                 method.equals("DELETE")
                         || path.contains("/operator/") && !method.equals("GET")
                         || path.contains("/snapshot")
-                        // With a missing or empty key, this operation would delete all keys.
+                        // If a mutation removed or emptied its key, a delete-tree operation would
+                        // delete all keys.
                         || request.path("body").toString().contains("delete-tree");
         if (!request.has("method") || changesMembership || streams || blocks || destructive) {
             return;
@@ -250,8 +252,8 @@ final class FuzzInputs {
 
     /**
      * Returns a recorded request with a corrupted body. The body is either truncated or has some
-     * bytes replaced with random values. If the body may contain the address of a check, it is
-     * always truncated. Replacing bytes could make the agent connect to another host.
+     * bytes replaced with random values. A body that may contain the address of a check is always
+     * truncated, because replacing bytes could make the agent connect to another host.
      */
     private Input cutOrFlippedBody() {
         Seed seed = seedWithJson();

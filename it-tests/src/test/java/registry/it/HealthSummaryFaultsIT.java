@@ -149,9 +149,11 @@ final class HealthSummaryFaultsIT {
     }
 
     /**
-     * Waits until both the web UI and {@code registry status} report a fault.
+     * Waits until both the web UI and {@code registry status} report a fault with the given
+     * headline.
      *
-     * @param details additional texts that the list of problems must contain
+     * @param exit the expected exit code of {@code registry status}
+     * @param details additional strings that the list of problems must contain
      */
     private static void awaitReported(String headline, int exit, String... details)
             throws IOException {

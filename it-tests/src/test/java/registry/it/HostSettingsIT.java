@@ -64,7 +64,8 @@ final class HostSettingsIT {
                     });
 
             sandbox.sh("echo 127.0.0.9 moved.test >/etc/hosts");
-            // The timeout is shorter than the JVM's default DNS cache TTL of 30 seconds.
+            // This timeout is shorter than the JVM's default DNS cache TTL of 30 seconds, so the
+            // test fails if the agent uses that default.
             await().atMost(Duration.ofSeconds(20))
                     .until(() -> checks(sandbox, ".moved.Status").equals("critical"));
         } finally {

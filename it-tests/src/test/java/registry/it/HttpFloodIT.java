@@ -31,12 +31,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 import registry.common.client.RegistryClient;
 
 /**
- * Floods a server or a client agent with anonymous requests from one address. Verifies that a
- * client at another address still gets every response within two seconds. The test measures time,
- * so it needs an idle host.
+ * Floods a server or a client agent with unauthenticated requests from one address, and verifies
+ * that an HTTP client at another address still gets every response within two seconds. The test
+ * measures latency, so it needs an idle host.
  *
  * <p>{@code -Dflood.only=REGEX} selects floods by name, and {@code -Dflood.seconds=N} sets the
- * duration of each.
+ * duration of each flood.
  */
 @Tag("soak")
 final class HttpFloodIT {

@@ -119,8 +119,8 @@ final class KillNineIT {
     }
 
     /**
-     * Returns the catalog state of the checks, by check ID. The modify index reveals whether a
-     * check changed its status and then changed back.
+     * Returns the catalog state of the checks, by check ID. The state includes the modify index, so
+     * that the test notices a status that changed and then changed back.
      */
     private static Map<String, CheckState> checks(AgentProcess agent, Iterable<String> ids)
             throws Exception {

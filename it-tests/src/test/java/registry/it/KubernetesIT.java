@@ -152,7 +152,8 @@ class KubernetesIT {
         assertThat(curl(first, port("http"), "/ui/").status()).isEqualTo(200);
         assertThat(resolveOwnName(first)).isEqualTo(pods.get(first).address());
 
-        // Full restart. Every address that the servers have stored is now invalid.
+        // Restart the whole cluster. Every pod gets a new address, so all peer addresses that the
+        // servers have stored become invalid.
         delete(first);
         startMissingPods();
         awaitAllReady();

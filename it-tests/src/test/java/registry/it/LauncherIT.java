@@ -18,7 +18,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests the {@code bin/registry} shell script: locating the installation and Java, choosing JVM
- * flags, and printing the version.
+ * flags and the AOT cache, reaping orphan processes as PID 1, and printing the version. One test
+ * also verifies that the SBOMs list every bundled library.
  */
 class LauncherIT {
     private static final Path HOME = Path.of(System.getProperty("registry.home")).toAbsolutePath();
@@ -79,8 +80,8 @@ class LauncherIT {
         Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
         Map<String, String> path =
                 Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
-        // The fake Java 17 is /bin/false, which prints nothing. Any output therefore shows that
-        // the launcher skipped it. The output is either the version of a newer Java, or an error
+        // The fake Java 17 is /bin/false, which prints nothing, so any output shows that the
+        // launcher skipped it. The output is either the version of a newer Java or an error saying
         // that no suitable Java was found.
         Result result = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
         assertThat(result.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");

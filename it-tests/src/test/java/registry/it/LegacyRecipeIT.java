@@ -159,7 +159,7 @@ final class LegacyRecipeIT {
                 "curl -s http://127.0.0.1:8500/v1/health/checks/web-frontend | jq -r '.[].Status'");
     }
 
-    /** Returns how many times the watch handler has completed. */
+    /** Returns how many times the watch handler has run {@code service haproxy reload}. */
     private long reloads() {
         return sandbox.sh("cat /tmp/service.log")
                 .out()

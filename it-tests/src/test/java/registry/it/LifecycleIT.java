@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the agent's startup, startup failures, signal handling and exit codes. */
+/**
+ * Tests the lifecycle of the agent process, including startup, startup failures, signal handling,
+ * leaving the cluster and exit codes.
+ */
 @ExtendWith(SharedAgentExtension.class)
 final class LifecycleIT {
     private static final int HTTP = 0;
@@ -69,8 +72,8 @@ final class LifecycleIT {
     }
 
     /**
-     * Without {@code retry_join_wan}, the agent starts no threads and opens no port for WAN
-     * federation.
+     * Without {@code retry_join_wan}, the agent must not start any WAN federation threads or open
+     * the WAN port.
      */
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
@@ -92,7 +95,9 @@ final class LifecycleIT {
     }
 
     /**
-     * A package upgrade restarts the agent immediately, so its sessions and services must remain.
+     * The agent must not leave the cluster on SIGTERM after a package upgrade, which the test
+     * simulates by deleting the agent's {@code java} executable. The agent is restarted immediately
+     * after an upgrade, so its sessions and services must be preserved.
      */
     @Test
     void doesNotLeaveDuringPackageUpgrade(@TempDir Path runtime) throws Exception {
@@ -178,9 +183,10 @@ final class LifecycleIT {
     }
 
     /**
-     * The agent must keep working while its standard output is blocked. This happens when Docker's
-     * log driver waits for an unavailable server, or when a user presses Ctrl-S. The test also
-     * renames the log file, as logrotate does.
+     * The agent must keep working while its standard output is blocked. Output can block when
+     * Docker's log driver waits for an unavailable server, or when a user presses Ctrl-S. The test
+     * also renames the log file, as logrotate does, and verifies that the agent reopens the file on
+     * SIGHUP.
      */
     @Test
     void keepsWorkingWhenStdoutIsBlocked(@TempDir Path directory) throws Exception {
@@ -288,7 +294,8 @@ final class LifecycleIT {
     }
 
     /**
-     * Starts an agent that must exit with code 1 and without a stack trace, and returns its output.
+     * Starts an agent, asserts that it exits with code 1 without printing a stack trace, and
+     * returns its output.
      */
     private static String startupError(AgentProcess.Builder setup) {
         try (AgentProcess agent = setup.prepare()) {

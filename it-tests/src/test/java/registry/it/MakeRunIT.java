@@ -19,8 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the {@code make run} demo: it starts even if a default port is in use, no request fails
- * when a backend is killed, and all of its processes exit when it is stopped.
+ * Tests the {@code make run} demo. The demo must start even if a default port is in use, serve
+ * every request while one backend is killed, fail over to a second datacenter, and leave no
+ * processes behind when it is stopped.
  */
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();

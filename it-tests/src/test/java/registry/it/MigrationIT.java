@@ -15,8 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the commands of docs/guides/migrate-from-consul.md in order, on a single server that starts
- * with the data directory of a real Consul. The {@code consul} and {@code systemctl} commands are
+ * Runs the commands in docs/guides/migrate-from-consul.md in order, on a single server that starts
+ * from a data directory written by Consul. The {@code consul} and {@code systemctl} commands are
  * simulated.
  */
 final class MigrationIT {

@@ -27,13 +27,13 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
 /**
- * Tests clients that demand more memory or file descriptors than the agent has. Such clients must
- * neither crash the agent nor block other clients.
+ * Tests agents under a load that would exhaust their memory or file descriptors. The load must
+ * neither crash an agent nor block other HTTP clients.
  */
 final class OverloadIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** The number of keys in the tree. Each takes about 530 KB as JSON. */
+    /** The number of keys under {@code tree/}. Each entry is about 530 KB when encoded as JSON. */
     private static final int KEYS = 40;
 
     private static final Executor THREADS = Executors.newVirtualThreadPerTaskExecutor();

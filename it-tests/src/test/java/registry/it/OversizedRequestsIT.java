@@ -17,14 +17,18 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
 /**
- * Tests that long, unique names in anonymous requests do not accumulate in the memory of a client
- * agent or server. Each flood sends more data than fits in the heap.
+ * Tests how a client agent and a server handle oversized input. Long, unique names in anonymous
+ * requests must not accumulate in memory, so the tests send enough of them to fill the heap. An
+ * oversized service registration must be rejected without blocking other services.
  */
 final class OversizedRequestsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String ROOT = "root";
 
-    /** A character that makes Java store a string with two bytes per character. */
+    /**
+     * A character outside Latin-1. Java stores any string that contains it with two bytes per
+     * character.
+     */
     private static final String WIDE = "\u0100";
 
     private static AgentProcess server;

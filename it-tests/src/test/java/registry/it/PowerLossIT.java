@@ -100,7 +100,7 @@ final class PowerLossIT {
                 seed);
     }
 
-    /** A condition that determines when to cut the power. */
+    /** A callback that blocks until the power should be cut. */
     private interface Trigger {
         void await(AgentProcess agent, RegistrationLoad load) throws Exception;
     }

@@ -17,12 +17,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Types the commands of the quick start into one Bash session and compares their output with the
- * page.
+ * Runs the commands of the quick start guide in one Bash session and compares their output with the
+ * output that the guide shows.
  *
  * <p>A {@code text} block directly after a shell block is the expected output, in which {@code ...}
- * matches any text. A shell block that has no {@code text} block must print nothing. A block marked
- * {@code sh retry} is repeated until its output matches. Any other block runs once.
+ * matches any text. A shell block that is not followed by a {@code text} block must print nothing.
+ * A block marked {@code sh retry} is repeated until its output matches. Any other block runs once.
  */
 final class QuickStartIT {
     private static final Path PAGE = Path.of("../docs/getting-started/quick-start.md");

@@ -15,8 +15,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Sends the same random calls to this agent and to a real Consul, and compares the responses and
- * the resulting state. {@code dev/consul.sh} provides the Consul binary.
+ * Sends the same random API calls to a registry agent and to a real Consul agent, and compares the
+ * responses and the resulting state. {@code dev/consul.sh} provides the Consul binary.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class RandomCallsIT {

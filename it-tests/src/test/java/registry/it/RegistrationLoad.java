@@ -18,8 +18,9 @@ import registry.common.client.RegistryClient;
 /**
  * A load generator that writes from several threads as fast as the agent responds, and records the
  * acknowledged writes. It writes catalog registrations, agent service registrations and KV entries
- * in equal parts. Each name has a single writer. A write therefore counts as lost if its name is
- * missing, or if the stored value is older than the last acknowledged one.
+ * in equal parts. Each object is written by only one thread, which stores an increasing sequence
+ * number in it. An acknowledged write is therefore lost if its object is missing or has a lower
+ * sequence number.
  */
 final class RegistrationLoad implements AutoCloseable {
     private static final int THREADS = 12;

@@ -35,12 +35,13 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * Replaces the parts of a running cluster one at a time under steady load. The cluster has three
- * servers, client agents with one instance of {@code web} each, and HAProxy managed by {@code
- * registry-haproxy}. The order is random and can be reproduced with {@code registry.seed}.
+ * Replaces the hosts, certificates, gossip key and data of a running cluster one at a time under
+ * steady load. The cluster has three servers, client agents with one instance of {@code web} each,
+ * and HAProxy managed by {@code registry-haproxy}. The order of the steps is random and can be
+ * reproduced with the {@code registry.seed} system property.
  *
  * <p>After each step, the catalog, DNS, HAProxy and the health summary must match the expected
- * state. No request may fail, because most instances are available at all times.
+ * state. No request through HAProxy may fail, because most instances are available at all times.
  */
 @ExtendWith(NodeLogs.class)
 final class RollingReplacementIT {
@@ -70,8 +71,8 @@ final class RollingReplacementIT {
         /** The cluster state is restored from the snapshot of an earlier step. */
         DATA,
         /**
-         * An agent of the previous release is killed and restarted with this version on the same
-         * data directory.
+         * An agent that runs the previous release is killed and restarted with the current version
+         * on the same data directory. The step does nothing if no agent runs the previous release.
          */
         VERSION,
         /** A node's wall clock is set two hours ahead. */

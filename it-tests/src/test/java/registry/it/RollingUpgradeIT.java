@@ -19,8 +19,10 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * Upgrades three servers and a client agent from the previous release to this version, one at a
- * time, while a client writes. {@code dev/earlier.sh} builds the previous release.
+ * Tests that the current version works together with the previous release, during a rolling upgrade
+ * and across federated datacenters. The rolling upgrade restarts three servers and a client agent
+ * one at a time, and must not lose any acknowledged write. {@code dev/earlier.sh} builds the
+ * previous release.
  */
 final class RollingUpgradeIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -180,8 +182,9 @@ final class RollingUpgradeIT {
                 writer.awaitMore(20);
                 written = writer.stop();
             }
-            // Register the node again. All servers must apply the registration identically,
-            // including its index.
+            // Repeat the external node's registration, which was first applied while the servers
+            // ran different versions. All servers must end up with the same entry, including its
+            // indexes.
             register(third, external);
             for (AgentProcess server : List.of(first, second, third)) {
                 await().atMost(TIMEOUT)

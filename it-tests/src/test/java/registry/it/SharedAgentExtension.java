@@ -8,8 +8,8 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
  * A JUnit extension that injects one shared agent into tests with an {@link AgentProcess}
- * parameter, and prints the last lines of its log when a test fails. Tests must use unique names
- * and leave the agent running.
+ * parameter, and prints the last lines of the agent's log when a test fails. Tests must use unique
+ * names for the keys and services that they create, and must leave the agent running.
  */
 final class SharedAgentExtension implements ParameterResolver, TestExecutionExceptionHandler {
     private static @Nullable AgentProcess agent;

@@ -96,10 +96,10 @@ final class SnapshotIT {
     }
 
     /**
-     * Verifies that after a restore, a client agent replaces its outdated catalog entries with its
-     * current state. The snapshot shows the service {@code web} as passing. Before the restore, the
-     * test wipes and restarts the agent, which makes {@code web} critical, and registers a second
-     * service.
+     * Verifies that a client agent resyncs its local state after a restore has reverted its catalog
+     * entries. In the snapshot, the service {@code web} is passing. Before the restore, the test
+     * restarts the agent with an empty data directory, so that {@code web} becomes critical, and
+     * then registers a second service. Both changes must be in the catalog after the restore.
      */
     @Test
     void agentStateOverridesRestoredCatalog() throws Exception {

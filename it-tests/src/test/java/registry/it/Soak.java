@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.function.IntPredicate;
 
 /**
- * The duration of the long-running tests that {@code make soak} runs. The system property {@code
+ * Controls how long the tests in {@code make soak} run. The system property {@code
  * registry.minutes} sets the duration of each test, and the default is 20 minutes.
  */
 public final class Soak {

@@ -18,10 +18,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An open-loop load generator that sends GET requests to one address at a fixed rate. Every second
- * request uses a new connection, and the others use the JDK's HTTP client. Requests time out after
- * five seconds. This class does not retry them, but the JDK's client may resend a request if its
- * pooled connection was closed.
+ * An open-loop load generator that sends GET requests to one address at a fixed rate. Requests
+ * alternate between a new connection and the connection pool of the JDK's HTTP client, and time out
+ * after five seconds. This class does not retry requests, but the JDK's client may resend one if
+ * its pooled connection was closed.
  */
 final class SteadyLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);

@@ -12,7 +12,9 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the notifications that an agent sends to systemd, and that its log contains no secrets. */
+/**
+ * Tests that an agent sends the expected notifications to systemd and writes no secrets to its log.
+ */
 final class SystemdIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -106,7 +108,8 @@ final class SystemdIT {
     }
 
     /**
-     * Returns a service and a watch whose definitions contain secrets and whose HTTP requests fail.
+     * Returns a JSON configuration with a service and a watch. Both definitions contain secrets,
+     * and both cause HTTP requests that are expected to fail.
      */
     private static String definitions(String port) throws IOException {
         return """

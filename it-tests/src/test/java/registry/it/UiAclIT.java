@@ -19,15 +19,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 
-/** Tests signing in and the ACL forms of the web UI in Chromium, with the default policy deny. */
+/**
+ * Tests the web UI in Chromium against an agent with default-deny ACLs. The tests cover signing in,
+ * lists that are filtered by ACLs, the forms for tokens, policies and roles, and accessibility.
+ */
 @Timeout(120)
 final class UiAclIT {
     private static final String MANAGEMENT_TOKEN = "root";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The JSON fields that grant permissions to both tokens and roles: policies, service
-     * identities, node identities and templated policies.
+     * The JSON fields that grant permissions and are valid in both a token and a role: policies,
+     * service identities, node identities and templated policies.
      */
     private static final String ALL_GRANTS =
             """
@@ -288,7 +291,10 @@ final class UiAclIT {
                 .contains("\"Rules\":\"# mine\"", "\"Description\":\"theirs\"");
     }
 
-    /** {@code UiTrafficIT} covers the views that need HAProxy. */
+    /**
+     * Checks each listed page for accessibility violations. Views that need a running HAProxy are
+     * checked in {@code UiTrafficIT}.
+     */
     @Tag("soak")
     @ParameterizedTest
     @CsvSource({

@@ -108,8 +108,9 @@ final class UiIT {
     }
 
     /**
-     * The key contains {@code ..} and an empty segment. A browser would normalize such a key if the
-     * UI sent it as part of a URL path.
+     * The UI must show a conflict if another client changes the key that is being edited. The test
+     * key contains {@code ..} and an empty segment, because a browser would normalize such a key if
+     * the UI sent it as part of a URL path.
      */
     @Test
     void showsConflictWhenAnotherClientChangesEditedKey() throws Exception {
@@ -375,8 +376,10 @@ final class UiIT {
     }
 
     /**
-     * In a DNS rebinding attack, an attacker's page sends requests to its own origin after its host
-     * name has been pointed at the agent. These requests have no cross-origin headers.
+     * A page that uses DNS rebinding must not be able to read or write any data. In this attack,
+     * the attacker points the page's host name at the agent, and the page then sends requests to
+     * its own origin. The browser treats these requests as same-origin, so they have no
+     * cross-origin headers.
      */
     @ParameterizedTest
     @ValueSource(strings = {Browser.REBOUND, Browser.REBOUND_PRIVATE})
@@ -512,7 +515,10 @@ final class UiIT {
         assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
     }
 
-    /** Writes a key with a transaction, which accepts any key name. */
+    /**
+     * Writes a key with its flags set to 7. The method uses a transaction, so that the key does not
+     * have to be valid in a URL path.
+     */
     private static void putKey(String key, String value) throws Exception {
         put(
                 "/v1/txn",

@@ -48,10 +48,10 @@ final class UnauthenticatedLoadIT {
     private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * The minimum interval between new attack connections. The attackers are rate limited because
-     * they share the CPUs with the agents. This interval allows 500 connections per second in
-     * total. {@code NANOS_PER_BYTE} also limits the data that new connections send to 20 MB per
-     * second.
+     * The minimum interval between new attack connections, which allows at most 500 connections per
+     * second in total. The attackers are rate limited because they share the CPUs with the agents.
+     * {@code NANOS_PER_BYTE} adds a delay that limits the initial data of these connections to 20
+     * MB per second.
      */
     private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 
@@ -59,8 +59,8 @@ final class UnauthenticatedLoadIT {
     private static final int MIB = 1 << 20;
 
     /**
-     * The index of the HTTP port in the array that {@link AgentProcess.Builder#ports} takes. The
-     * next three constants index the same array.
+     * The index of the HTTP port in the array that is passed to {@link AgentProcess.Builder#ports}.
+     * {@code DNS}, {@code GOSSIP} and {@code SERVER} are indexes into the same array.
      */
     private static final int HTTP = 0;
 
@@ -274,7 +274,7 @@ final class UnauthenticatedLoadIT {
                 stopped = true;
                 threads.shutdown();
                 // Keep closing sockets until all threads have exited, because a thread may open a
-                // new socket after this loop has run.
+                // new socket after the existing ones have been closed.
                 do {
                     for (Socket socket : open) {
                         socket.close();

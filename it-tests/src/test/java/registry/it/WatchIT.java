@@ -21,8 +21,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests {@code registry watch}, which either prints one result or runs a handler for the first
- * result and every change.
+ * Tests {@code registry watch}. Without a handler, the command prints the current result and exits.
+ * With a handler, it runs the handler for the initial result and again after each change.
  */
 @ExtendWith(SharedAgentExtension.class)
 final class WatchIT {

@@ -253,8 +253,9 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     /**
-     * Leaves the cluster gracefully. A server first transfers leadership. Anti-entropy stops before
-     * the leave is gossiped, so that it cannot register the node again.
+     * Leaves the cluster gracefully. A server first transfers leadership if it is the leader. This
+     * method stops anti-entropy before it gossips the leave, so that a later sync cannot register
+     * the node again.
      */
     private void leaveCluster() {
         if (watches != null) {
@@ -313,7 +314,8 @@ public final class Agent implements AgentControl, AutoCloseable {
 
     /**
      * Reports the cluster, certificate, state and snapshot gauges. These gauges cannot be passed to
-     * {@link #metrics} directly, because their components are created later.
+     * the constructor of {@link #metrics}, because the components that provide them are created
+     * later.
      */
     private void readGauges(Metrics.Gauges.Sink sink) {
         new ClusterGauges(cluster.membership, this::stats, config.node().datacenter()).read(sink);

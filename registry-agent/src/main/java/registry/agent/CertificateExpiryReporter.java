@@ -17,8 +17,9 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Reports when this agent's TLS certificates and CA certificates expire. For each of the two kinds,
- * it publishes the certificate that expires first, both as a gauge and as gossiped member metadata.
+ * Reports when this agent's TLS certificates expire. Among the certificates used for RPC and HTTPS,
+ * it selects the leaf certificate and the CA certificate that expire first. Their remaining
+ * lifetimes are reported as gauges, and their validity periods are gossiped as member metadata.
  *
  * @param tls the TLS settings of the server RPC port, or null if that port does not use TLS
  */
@@ -26,7 +27,7 @@ record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
         implements Metrics.Gauges {
     /**
      * Returns the leaf certificate that expires first and the CA certificate that expires first.
-     * Each certificate is mapped by the member metadata key that announces its validity period.
+     * The map keys are the member metadata keys under which their validity periods are gossiped.
      */
     private Map<String, X509Certificate> earliestExpiring() {
         var earliest = new TreeMap<String, X509Certificate>();

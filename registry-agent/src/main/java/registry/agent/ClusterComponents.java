@@ -219,14 +219,18 @@ final class ClusterComponents {
                 config.wan().translateAddrs() ? new WanAddressTranslator(metered) : metered);
     }
 
-    /** Returns the WAN members, or an empty list if no remote datacenter is configured. */
+    /**
+     * Returns the WAN members. The list is empty on a client agent or if no remote datacenter is
+     * configured.
+     */
     List<Member> wanMembers() {
         return datacenters == null ? List.of() : datacenters.members();
     }
 
     /**
-     * Returns the reason for a rejected handshake with a server in a remote datacenter, or an empty
-     * result if no handshake was rejected. Either side may have rejected the handshake.
+     * Returns the reason for a rejected handshake with a {@code retry_join_wan} server that is
+     * still being discovered, or an empty result if there was no such rejection. Either side may
+     * have rejected the handshake.
      */
     Optional<String> datacenterRejection() {
         return datacenters == null ? Optional.empty() : datacenters.rejectionReason();

@@ -133,8 +133,8 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
             long percent = 100 * used / Math.max(1, used + disk.getUsableSpace());
             return percent < MAX_DISK_USAGE_PERCENT
                     ? Optional.empty()
-                    // Report the threshold instead of the actual usage. A warning is logged and
-                    // gossiped again whenever its text changes.
+                    // Report the threshold instead of the actual usage, because a warning is
+                    // logged and gossiped again whenever its text changes.
                     : Optional.of(
                             "the disk that holds data_dir is more than %d%% full: %s"
                                     .formatted(MAX_DISK_USAGE_PERCENT, dataDir));

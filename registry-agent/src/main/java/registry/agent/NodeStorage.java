@@ -96,9 +96,10 @@ final class NodeStorage {
     }
 
     /**
-     * Opens the gossip membership, normally in the background. A server with seed addresses but no
-     * stored Raft peers blocks instead, because it must discover the existing members before it
-     * decides whether to bootstrap a cluster.
+     * Opens the gossip membership and returns it, or returns the membership that database recovery
+     * has already opened. Opening normally happens in the background. On a server that has seed
+     * addresses but no stored Raft peers, this method blocks instead, because the server must
+     * discover the existing members before it decides whether to bootstrap a cluster.
      */
     GossipMembership join() throws IOException {
         if (recovered != null) {

@@ -11,8 +11,7 @@ import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.Keyring;
 
 /**
- * The startup log messages that describe how the RPC and gossip ports are protected and warn about
- * weak settings.
+ * Logs at startup how the RPC and gossip ports are protected, and warns about insecure settings.
  */
 final class SecurityReport {
     private static final Logger log = LoggerFactory.getLogger(SecurityReport.class);

@@ -62,7 +62,10 @@ class ArchitectureTest {
     static final ArchRule webServerStaysInHttp =
             onlyIn("http", "io.javalin..", "jakarta.servlet..", "kotlin..");
 
-    /** The HTTP/2 client of the health checks uses Jetty's HPACK implementation. */
+    /**
+     * The rule that confines Jetty to the HTTP packages. The HTTP/2 client for health checks is
+     * exempt, because it uses Jetty's HPACK implementation.
+     */
     @ArchTest
     static final ArchRule jettyStaysInHttpAndTheHttp2Client =
             noClasses()
@@ -86,7 +89,10 @@ class ArchitectureTest {
                     .dependOnClassesThat()
                     .resideInAnyPackage("io.javalin..", "org.eclipse.jetty..");
 
-    /** These classes create query IDs and secrets, which an attacker must not be able to guess. */
+    /**
+     * The rule that forbids predictable random number generators in the classes that create DNS
+     * query IDs and secrets. An attacker must not be able to guess those values.
+     */
     @ArchTest
     static final ArchRule securityCodeUsesNoPredictableRandomNumbers =
             noClasses()

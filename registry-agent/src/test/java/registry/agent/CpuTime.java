@@ -17,7 +17,8 @@ public final class CpuTime {
 
     /**
      * Asserts that an input of size {@code 8 * n} takes less than 24 times the CPU time of an input
-     * of size {@code n}. Choose {@code n} so that quadratic behavior would take seconds.
+     * of size {@code n}. The smaller input is counted as taking at least 5 ms. Choose {@code n} so
+     * that quadratic behavior would take seconds.
      *
      * @param taskForSize creates an input of the given size and returns the task that processes it
      */

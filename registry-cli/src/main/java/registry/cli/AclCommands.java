@@ -16,10 +16,10 @@ import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
 /**
- * The {@code registry acl} subcommands that are specific to one operation, such as {@code
- * bootstrap} and {@code check}. {@link AclKind} implements the create, read, update, delete and
- * list commands for tokens, policies and roles. {@code AuthMethodCommands} implements them for auth
- * methods and binding rules.
+ * The {@code registry acl} subcommands that clone a token, bootstrap the ACL system, set an agent
+ * token, list denials, show or resume replication, and check a permission. The create, read,
+ * update, delete and list commands are in {@link AclKind} for tokens, policies and roles, and in
+ * {@code AuthMethodCommands} for auth methods and binding rules.
  */
 final class AclCommands {
     private static final int MAX_BOOTSTRAP_RETRIES = 60;

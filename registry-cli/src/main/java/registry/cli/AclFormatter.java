@@ -90,7 +90,7 @@ final class AclFormatter {
         return texts.isEmpty() ? ifEmpty : String.join(", ", texts);
     }
 
-    /** Formats a role, or a policy with its rules. */
+    /** Formats a single policy or role. The output for a policy includes its rules. */
     static String policyOrRole(JsonNode object, boolean meta) {
         List<String> lines = lines(object, meta);
         lines.add(1, line(14, "Name", object.path("Name").asText()));

@@ -204,7 +204,10 @@ enum AclKind {
         }
     }
 
-    /** Builds the request body from the flags. */
+    /**
+     * Builds the part of the request body that create and update share. It contains the
+     * description, rules, datacenters, policies, roles and identities that the flags specify.
+     */
     private static ObjectNode body(Flags flags, Terminal terminal) throws IOException {
         ObjectNode body = Json.mapper().createObjectNode();
         if (flags.isGiven("description")) {

@@ -35,8 +35,9 @@ import registry.common.tls.TlsFiles;
  * The connection from a command to an agent. It is configured by the same flags and environment
  * variables as the Consul CLI, and reports failures in the same format.
  *
- * <p>Request methods throw a {@link CommandException} on failure. If the cause is a network error
- * or an error response, the message starts with the method's {@code errorPrefix} argument.
+ * <p>All request methods throw a {@link CommandException} on a network error. Except for {@code
+ * send} and {@code download}, they also throw it if the response status is not 200. In both cases,
+ * the message starts with the method's {@code errorPrefix} argument.
  */
 final class AgentConnection implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
@@ -336,7 +337,10 @@ final class AgentConnection implements AutoCloseable {
                 : "";
     }
 
-    /** Describes a network failure with the text that Go's net package uses. */
+    /**
+     * Describes a network failure. Lookup failures, timeouts, refused connections and unexpected
+     * end of file use the same text as Go. Other failures keep the exception's message.
+     */
     static String reason(IOException failure, URI agent) {
         if (agent.getScheme().equals("unix") && failure instanceof ConnectException) {
             return String.valueOf(failure.getMessage());

@@ -23,7 +23,7 @@ final class AuthMethodCommands {
     private static final String METHOD_PATH = "/v1/acl/auth-method";
     private static final String RULE_PATH = "/v1/acl/binding-rule";
 
-    /** The JSON field that each flag sets. */
+    /** Maps each auth method flag to the JSON field that it sets. */
     private static final Map<String, String> METHOD_FIELDS =
             Map.of(
                     "name",
@@ -249,7 +249,10 @@ final class AuthMethodCommands {
         return pairs;
     }
 
-    /** Prints an object or a list of objects, with one field per line. */
+    /**
+     * Prints an object or a list of objects. The output is JSON if {@code -format=json} is set, and
+     * otherwise text in which each field starts on a new line.
+     */
     private static void print(JsonNode result, Flags flags, Terminal terminal) {
         if (flags.isJson()) {
             terminal.printJson(result);

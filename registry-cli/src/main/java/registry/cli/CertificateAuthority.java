@@ -115,7 +115,8 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
         var protection = new PasswordProtection(password.toCharArray());
         KeyStore store = KeyStore.getInstance("PKCS12");
         store.load(null, null);
-        // A temporary directory is accessible only to its owner, which protects the private keys.
+        // Files.createTempDirectory() makes the directory accessible only to its owner, which
+        // protects the private keys in the key store.
         Path tempDirectory = Files.createTempDirectory(directory.toAbsolutePath(), ".keytool");
         Path file = tempDirectory.resolve("store");
         try {

@@ -12,7 +12,10 @@ enum Color {
         this.ansiCode = ansiCode;
     }
 
-    /** Returns the color of a state in the health summary or of a gossip member's status. */
+    /**
+     * Returns the color for a health summary state, such as {@code healthy}, or for a gossip member
+     * status, such as {@code alive}.
+     */
     static Color ofState(String state) {
         return switch (state) {
             case "healthy", "alive" -> GREEN;
@@ -21,7 +24,7 @@ enum Color {
         };
     }
 
-    /** Surrounds a text with the ANSI escape sequences that set and reset this color. */
+    /** Surrounds {@code text} with the ANSI escape sequences that set and reset this color. */
     String apply(String text) {
         return "\u001b[" + ansiCode + "m" + text + "\u001b[0m";
     }

@@ -42,7 +42,8 @@ final class CompletionCommand {
             String current = words.getLast();
             candidates(words.subList(0, words.size() - 1), current, terminal).stream()
                     .filter(candidate -> candidate.startsWith(current))
-                    // A name with control characters cannot be passed to the shell unchanged.
+                    // Omit names that contain control characters, because they cannot be passed to
+                    // the shell unchanged.
                     .filter(candidate -> Terminal.printable(candidate, "").equals(candidate))
                     .distinct()
                     .sorted()

@@ -86,7 +86,10 @@ final class HealthCommands {
         }
     }
 
-    /** Ends the command with the exit code for a state, unless the state is healthy. */
+    /**
+     * Throws a {@code CommandException} with the Nagios exit code for the given state. Returns
+     * normally if the state is healthy.
+     */
     private static void exitWith(String state) {
         int code =
                 switch (state) {

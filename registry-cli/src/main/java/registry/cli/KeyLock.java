@@ -12,7 +12,10 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
      */
     static final String FLAGS = "3304740253564472344";
 
-    /** The polling interval while a lock-delay is in effect. */
+    /**
+     * The delay before retrying after a failed attempt to acquire the key, for example during a
+     * lock-delay.
+     */
     private static final Duration LOCK_DELAY_POLL_INTERVAL = Duration.ofSeconds(1);
 
     @Override

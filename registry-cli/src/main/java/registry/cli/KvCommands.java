@@ -212,7 +212,8 @@ final class KvCommands {
         // Copy the input to a file, because it is read twice and may not fit in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
-            // Files.copy would recreate the file and lose its owner-only permissions.
+            // Do not use Files.copy, which would recreate the file without its owner-only
+            // permissions.
             try (OutputStream out = Files.newOutputStream(copy)) {
                 terminal.in().transferTo(out);
             }

@@ -228,7 +228,8 @@ final class LockCommand {
     }
 
     /**
-     * Returns the child and its descendants, because killing a shell does not kill its children.
+     * Returns the child and its descendants. The descendants are included because killing a shell
+     * does not kill its children.
      */
     private static Stream<ProcessHandle> processTree(Process child) {
         return Stream.concat(child.descendants(), Stream.of(child.toHandle()));

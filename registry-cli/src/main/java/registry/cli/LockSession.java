@@ -42,7 +42,10 @@ final class LockSession implements AutoCloseable {
     private final Thread renewal;
     private volatile boolean ended;
 
-    /** The {@link System#nanoTime} at which the last successful renewal was sent. */
+    /**
+     * The {@link System#nanoTime} at which the last successful renewal was sent. Until the first
+     * renewal succeeds, this is the time at which the request to create the session was sent.
+     */
     private volatile long lastRenewalNanos;
 
     LockSession(AgentConnection agent, String id, long retries, long startNanos) {
@@ -56,11 +59,11 @@ final class LockSession implements AutoCloseable {
     /**
      * Creates a session and starts renewing it.
      *
-     * @param retries the number of consecutive retries of a failed read. When they are exhausted, a
-     *     held lock is considered lost.
+     * @param retries how many times in a row a failed read is retried while monitoring a held lock.
+     *     If the last retry also fails, the lock is considered lost.
      * @param bindToNode whether the servers invalidate the session when its node fails. Pass true
      *     only for an exclusive lock. A semaphore has no lock-delay, so another client could take
-     *     the slot while the child process is still running.
+     *     the slot as soon as the session is invalidated, while the child process is still running.
      */
     static LockSession create(
             AgentConnection agent, String name, long retries, boolean bindToNode) {

@@ -205,7 +205,10 @@ public final class Main {
         }
     }
 
-    /** Runs a command with the streams of the process and returns the exit code. */
+    /**
+     * Runs a command using this process's standard streams and environment, and returns the exit
+     * code.
+     */
     static int run(String[] args) {
         // The launcher script sets these properties.
         var terminal =

@@ -15,7 +15,10 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.IpAddresses;
 
-/** The commands for cluster membership and user events. */
+/**
+ * The {@code members}, {@code join}, {@code leave}, {@code force-leave}, {@code event} and {@code
+ * exec} commands.
+ */
 final class MemberCommands {
     private static final String ALL_SEGMENTS = "_all";
     private static final int EXIT_NO_MATCH = 2;

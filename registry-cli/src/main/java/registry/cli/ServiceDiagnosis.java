@@ -116,7 +116,10 @@ record ServiceDiagnosis(
                 && problem.path("Name").asText().equalsIgnoreCase(service);
     }
 
-    /** Returns the first backend of the service in an HAProxy status report. */
+    /**
+     * Returns the first backend in an HAProxy status report that belongs to this service, if there
+     * is one.
+     */
     private Optional<JsonNode> backend(JsonNode report) {
         return report.path("services")
                 .valueStream()
@@ -134,7 +137,10 @@ record ServiceDiagnosis(
                         + formatter.change(serviceChanges.get(0));
     }
 
-    /** Returns whether a problem affects an HAProxy as a whole or a backend of this service. */
+    /**
+     * Returns true for an HAProxy problem that either affects the whole HAProxy instance or lists
+     * this service as affected.
+     */
     private boolean isRelevantHaproxyProblem(JsonNode problem) {
         JsonNode affected = problem.path("Services");
         return problem.path("Kind").asText().equals("haproxy")

@@ -100,7 +100,8 @@ final class TestAgent {
     /**
      * Restarts a killed agent and waits until it responds.
      *
-     * @throws CommandException if the agent is still running or exits during startup
+     * @throws CommandException if the agent is still running, exits during startup or does not
+     *     respond in time
      */
     void restart() throws IOException, InterruptedException {
         if (!process.waitFor(1, TimeUnit.SECONDS)) {
@@ -139,8 +140,8 @@ final class TestAgent {
     }
 
     /**
-     * Returns whether this agent sees at least {@code agents} alive gossip members, and at least as
-     * many passing {@code serfHealth} checks in the catalog.
+     * Returns whether this agent sees at least {@code agents} alive gossip members and at least
+     * {@code agents} passing {@code serfHealth} checks in the catalog.
      */
     boolean hasHealthyMembers(int agents) {
         List<String> states = call("GET", "/v1/agent/members").findValuesAsText("Status");

@@ -49,12 +49,12 @@ final class TestClusterCommand {
      * <ol>
      *   <li>It creates the cluster's directory and prints the path.
      *   <li>It reads process IDs from its standard input and sends SIGCONT to those processes.
-     *   <li>Its standard input closes, at the latest when this JVM exits. The script then kills the
-     *       agents and their check processes, and deletes the directory.
+     *   <li>When its standard input is closed, it kills the agents and their check processes and
+     *       deletes the directory. This happens at the latest when this JVM exits.
      * </ol>
      *
      * <p>If the script misses an agent that is still starting, that agent exits because its
-     * configuration file is gone.
+     * configuration file has been deleted.
      */
     private static final String SUPERVISOR_SCRIPT =
             """
@@ -80,7 +80,7 @@ final class TestClusterCommand {
              "acl": {"enabled": false, "tokens": {"initial_management": "%s"}}}
             """;
 
-    /** The built-in service and check, which a reset preserves. */
+    /** The IDs of the built-in service and check, which a reset preserves. */
     private static final Set<String> BUILT_IN_IDS = Set.of("consul", "serfHealth");
 
     private final Writer supervisor;

@@ -87,7 +87,10 @@ final class CommandLine implements AutoCloseable {
         return List.copyOf(requests);
     }
 
-    /** Returns a header of the last request, or "" if it was not sent. */
+    /**
+     * Returns the value of a header in the last request, or "" if that request did not include the
+     * header.
+     */
     String header(String name) {
         return headers.getOrDefault(name, "");
     }

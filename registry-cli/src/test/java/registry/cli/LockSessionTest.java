@@ -8,7 +8,10 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class LockSessionTest {
-    /** The time since the last renewal counts, even if it passed before the lock was acquired. */
+    /**
+     * The renewal timeout is measured from the last renewal, not from the moment the lock is
+     * acquired.
+     */
     @Test
     void doesNotWaitWhenRenewalIsAlreadyOverdue() throws IOException {
         long lastRenewalNanos = System.nanoTime() - LockSession.RENEWAL_TIMEOUT.toNanos();

@@ -139,7 +139,7 @@ class MainTest {
     void printsResponseAsJson(String command, String request, String response) {
         line.on("GET " + request, 200, response);
         var words = new ArrayList<>(List.of(command.split(" ")));
-        // Flags must precede positional arguments.
+        // Insert the flag between the command name and any positional arguments.
         int at =
                 Math.min(
                         words.size(),

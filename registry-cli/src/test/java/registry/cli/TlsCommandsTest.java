@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.cli.Flags;
 
-/** Verifies the generated files with the JDK's certificate parser and path validator. */
+/**
+ * Tests the {@code registry tls} subcommands. The generated certificates are verified with the
+ * JDK's certificate parser and path validator.
+ */
 class TlsCommandsTest {
     private static final String SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
     private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";

@@ -34,7 +34,10 @@ import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
 
-/** The running controller, which creates, starts and stops all components. */
+/**
+ * The top-level object of a running {@code registry-haproxy} process. It creates, starts and stops
+ * all components.
+ */
 final class HaproxyController implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
     private static final Duration RESTART_DELAY = Duration.ofSeconds(1);

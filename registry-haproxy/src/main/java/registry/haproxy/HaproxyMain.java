@@ -28,7 +28,7 @@ public final class HaproxyMain {
     static final String PROGRAM = "registry-haproxy";
 
     private interface Action {
-        /** Returns the exit code. */
+        /** Runs the command and returns its exit code. */
         int run(Flags flags) throws IOException, InterruptedException;
     }
 

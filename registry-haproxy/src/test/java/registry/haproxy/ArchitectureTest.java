@@ -10,14 +10,17 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** Dependency rules that keep the controller an ordinary client of the public API. */
+/**
+ * Dependency rules for the controller's packages. They enforce the layering of the packages, and
+ * keep the controller an ordinary client of the registry's public API.
+ */
 @AnalyzeClasses(packages = "registry.haproxy", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     @ArchTest
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.haproxy.(*)..").should().beFreeOfCycles();
 
-    /** The root package wires the other packages together. */
+    /** The root package wires the other packages together, so none of them may depend on it. */
     @ArchTest
     static final ArchRule subpackagesDoNotDependOnRoot =
             noClasses()

@@ -71,7 +71,7 @@ final class BackendServer implements AutoCloseable {
         return checks.get();
     }
 
-    /** Returns the headers of the last request that was not a health check. */
+    /** Returns the request line and headers of the last request that was not a health check. */
     String lastRequest() {
         return lastRequest;
     }
@@ -81,7 +81,7 @@ final class BackendServer implements AutoCloseable {
         stallsChecks = true;
     }
 
-    /** Responds to {@code /health} with 503, as a database replica does. */
+    /** Makes later requests for {@code /health} fail with 503, as they do on a database replica. */
     void failChecks() {
         failsChecks = true;
     }

@@ -18,7 +18,10 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli;
 
-/** Tests for adding, draining and removing instances, individually and all together. */
+/**
+ * Tests how the controller applies instance changes to HAProxy: adding, draining, removing and
+ * replacing instances, and changing their weights.
+ */
 final class ControllerDrainTest extends ControllerFixture {
     @Test
     void growsBackendWhenInstancesExceedSlots() throws Exception {
@@ -198,7 +201,10 @@ final class ControllerDrainTest extends ControllerFixture {
                 .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
     }
 
-    /** The server's agent check reports a weight of 50% and the drain state. */
+    /**
+     * The controller must not override the weight and drain state that an HAProxy {@code
+     * agent-check} sets. In this test, the check reports {@code 50% drain}.
+     */
     @Test
     void preservesStateReportedByAgentCheck() throws Exception {
         try (var agent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress())) {

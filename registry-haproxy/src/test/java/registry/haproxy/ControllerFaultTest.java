@@ -25,8 +25,8 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.UnixRuntimeApi;
 
 /**
- * Tests that failures of instances, HAProxy, the registry or the disk do not cause avoidable
- * request failures.
+ * Tests how the controller behaves when instances, HAProxy, the registry, the disk or its own
+ * reconciler fail, and when registrations or configuration changes are invalid.
  */
 final class ControllerFaultTest extends ControllerFixture {
     @Test
@@ -350,7 +350,8 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * An HAProxy left over from a killed controller keeps serving and is not started a second time.
+     * The controller adopts an HAProxy that a killed controller left running, instead of starting a
+     * second one.
      */
     @Test
     void adoptsRunningHaproxy() throws Exception {
@@ -369,7 +370,10 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001, 20002);
     }
 
-    /** The test mounts a tmpfs that is small enough to fill with one file. */
+    /**
+     * The test simulates a full disk by filling a small tmpfs with one file. It is skipped if the
+     * tmpfs cannot be mounted.
+     */
     @Test
     void keepsUpdatingServersWhenDiskIsFull() throws Exception {
         Path disk = Files.createDirectory(directory.resolve("disk"));
@@ -397,7 +401,8 @@ final class ControllerFaultTest extends ControllerFixture {
             await().atMost(10, SECONDS)
                     .until(() ->
                             controller.report().path("problem").asText().contains("No space left"));
-            // HAProxy exits while the disk is full, and must be restarted with the outdated file.
+            // Kill HAProxy while the disk is full. The controller must restart it with the
+            // outdated configuration file.
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
             RealHaproxy.kill(before.pid());

@@ -12,7 +12,10 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
-/** Tests with user-managed configuration files and certificates. */
+/**
+ * Tests for user-managed configuration files, certificate renewal, and path settings that change
+ * only at startup.
+ */
 final class ControllerFilesTest extends ControllerFixture {
     @Test
     void userFilesAndRulesTakePrecedence() throws Exception {

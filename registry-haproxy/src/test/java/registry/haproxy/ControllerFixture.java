@@ -76,7 +76,10 @@ abstract class ControllerFixture {
         return ConfigReader.parse(directory.resolve("input.yaml"), text(services));
     }
 
-    /** Returns the configuration with one more line in its {@code haproxy} section. */
+    /**
+     * Returns a configuration for the given services, with {@code haproxyKey} added as a line in
+     * its {@code haproxy} section.
+     */
     ControllerConfig configWith(String haproxyKey, String services) {
         String text = text(services).replace("  config:", "  " + haproxyKey + "\n  config:");
         return ConfigReader.parse(directory.resolve("input.yaml"), text);
@@ -178,7 +181,10 @@ abstract class ControllerFixture {
                         condition);
     }
 
-    /** Reloads HAProxy as an operator does, and waits until the new worker has taken over. */
+    /**
+     * Reloads HAProxy through the master socket, without involving the controller, and waits until
+     * the new worker has taken over.
+     */
     void reload() throws IOException {
         Set<Long> before = processes().workers();
         master().reload();

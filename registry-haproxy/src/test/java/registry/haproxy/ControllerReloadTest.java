@@ -18,8 +18,9 @@ import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests what happens to existing connections when an operator reloads HAProxy. The old workers must
- * route and drain them in the same way as the current worker.
+ * Tests the existing connections of old workers after an operator reloads HAProxy, and server
+ * updates after a reload when the user's stats socket lacks {@code level admin}. Old workers must
+ * route and drain connections in the same way as the current worker.
  */
 final class ControllerReloadTest extends ControllerFixture {
     @Test
@@ -130,9 +131,10 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     /**
-     * Covers two services. The connections of {@code db} must be closed immediately, because it
-     * uses {@code on-marked-down shutdown-sessions}. Those of {@code drained} must be closed when
-     * its drain time has passed.
+     * When an instance is removed, an old worker's connections to it must be closed. For the
+     * service {@code db}, this happens immediately, because it uses {@code on-marked-down
+     * shutdown-sessions}. For the service {@code drained}, it happens when the drain time has
+     * passed.
      */
     @Test
     void closesOldWorkerConnectionsToRemovedInstance() throws Exception {

@@ -197,7 +197,8 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     /**
-     * Requests go in plaintext to one frontend, over verified TLS to a second, and from there to
+     * The client sends plaintext requests to the frontend of {@code web}. HAProxy forwards them
+     * over verified TLS to the frontend of {@code inner}, which terminates TLS and forwards them to
      * the instance.
      */
     @Test

@@ -145,7 +145,10 @@ class HaproxyMainTest {
                 .start();
     }
 
-    /** Each backend has spare slots, so HAProxy lists thousands of servers. */
+    /**
+     * The controller must not run out of memory with its default heap. The 300 services have 10
+     * instances each, plus spare slots, so HAProxy lists thousands of servers.
+     */
     @Test
     void handlesThreeHundredServicesWithDefaultHeap() throws Exception {
         Path log = directory.resolve("log");

@@ -13,11 +13,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests for HAProxy's health checks: a slow instance stays in service, and a new one waits for its
- * first check.
+ * Tests how HAProxy's health checks decide which instances receive traffic, and how server state is
+ * preserved across reloads and restarts.
  */
 final class HealthCheckTest extends ControllerFixture {
-    /** Returns a service whose check timeout is so long that a stalled check never completes. */
+    /**
+     * Returns the configuration of a service whose check timeout is so long that a stalled check
+     * does not time out during the test.
+     */
     private String service(String extraSettings) {
         return "web: {bind: '127.0.0.1:%d', check: {path: /health, timeout: 1h}, %s}"
                 .formatted(frontend, extraSettings);

@@ -20,8 +20,9 @@ public final class RealHaproxy {
     private RealHaproxy() {}
 
     /**
-     * Returns the path of HAProxy, which the system property {@code haproxy} can override. Fails
-     * the test if HAProxy is missing, because a skipped test would go unnoticed.
+     * Returns the path of the HAProxy binary. The system property {@code haproxy} overrides the
+     * default path. If HAProxy is missing, fails the test instead of skipping it, because a skipped
+     * test would go unnoticed.
      */
     public static String binary() {
         return Stream.of(

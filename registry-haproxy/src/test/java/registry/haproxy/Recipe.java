@@ -61,7 +61,8 @@ record Recipe(String title, String yaml, String template) {
 
     /**
      * Writes the recipe's files to a directory and returns its configuration. Only the parts that
-     * depend on the host are changed: ports, paths, the user, logging and the certificate's name.
+     * depend on the host are changed: addresses and ports, paths, the user and group, logging, and
+     * the host name that certificates are verified against.
      */
     ControllerConfig install(Path directory, URI agent) throws IOException {
         Map<String, Integer> ports = new HashMap<>();

@@ -47,7 +47,9 @@ import registry.haproxy.runtime.MasterCli;
  * wrong service. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
  */
 final class RecipesTest {
-    /** The response delay for every path except the health endpoints. */
+    /**
+     * How long the test instances delay their response to any request other than a health check.
+     */
     private static final Duration RESPONSE_DELAY = Duration.ofMillis(700);
 
     private static final int INSTANCES = 2;
@@ -296,7 +298,12 @@ final class RecipesTest {
             }
         }
 
-        /** Returns whether the connection can be used again. */
+        /**
+         * Sends one request, and returns whether the connection can be reused.
+         *
+         * @throws IOException if the request fails, or the response is not a 200 from the target
+         *     service
+         */
         private boolean request(Socket socket) throws IOException {
             String request = "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n";
             socket.getOutputStream()

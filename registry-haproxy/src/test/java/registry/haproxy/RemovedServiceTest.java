@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests that replacing or renaming a service does not fail the requests of its clients. */
+/**
+ * Tests replacing and renaming a service. Clients must be able to finish their requests, and the
+ * old backend must not keep the new configuration from loading.
+ */
 final class RemovedServiceTest extends ControllerFixture {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

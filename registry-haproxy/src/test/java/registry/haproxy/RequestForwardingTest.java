@@ -18,8 +18,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests that a request forwarded by an old worker is handled like one that the current worker
- * receives directly.
+ * Tests requests that reach an old worker during or after a reload. A request that the old worker
+ * forwards must be handled like one that the current worker receives directly, including its stick
+ * table persistence.
  */
 final class RequestForwardingTest extends ControllerFixture {
     private static final String DEFAULTS =
@@ -143,7 +144,10 @@ final class RequestForwardingTest extends ControllerFixture {
         }
     }
 
-    /** Sends requests until HAProxy announces that it closes the connection. */
+    /**
+     * Sends requests until a response has a {@code Connection: close} header or does not come from
+     * the server {@code one}. Closes the connection and returns that response.
+     */
     private static String lastResponse(Socket client, String headers) throws IOException {
         try (client) {
             String response;

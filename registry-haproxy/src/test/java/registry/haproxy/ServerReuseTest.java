@@ -12,8 +12,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests that a server that is changed or added at run time behaves like one from the configuration
- * file.
+ * Tests that an HAProxy server that is changed or added at run time behaves like a server that is
+ * declared in the configuration file.
  */
 final class ServerReuseTest extends ControllerFixture {
     private static String request(Socket client, String headers) throws IOException {

@@ -123,7 +123,10 @@ public final class StubRegistry implements AutoCloseable {
         changed();
     }
 
-    /** Resets the index, as if the cluster had been rebuilt. */
+    /**
+     * Resets the index that is reported in {@code X-Consul-Index} to a low value, as if the cluster
+     * had been rebuilt.
+     */
     synchronized void resetIndex() {
         index = 2;
         notifyAll();

@@ -47,8 +47,8 @@ final class TrafficSplitTest extends ControllerFixture {
             awaitCanaryPercent(5);
 
             try (var load = new LoadClient(frontend, 200)) {
-                // Each switch moves all traffic to the other subset, so every server that was
-                // receiving requests gets weight 0.
+                // Each configuration change moves all traffic to the other subset, so every server
+                // that was receiving requests gets weight 0.
                 for (int percent : new int[] {100, 0, 100, 0}) {
                     controller.updateConfig(config(split(percent)));
                     awaitCanaryPercent(percent);

@@ -19,8 +19,8 @@ import registry.common.util.ByteArrays;
  * @param contentType the media type, or null if the response has no body
  * @param body the body, which may be shared between responses and must not be modified
  * @param headers the headers specific to this response, in addition to the standard ones
- * @param content a streaming body that replaces {@code body} in a large response, or null. Write it
- *     once, on a thread that may block.
+ * @param content a streaming body that replaces {@code body} in a large response, or null. It must
+ *     be written only once, on a thread that is allowed to block.
  * @param queryMeta the query metadata reported by the server
  */
 public record ApiResponse(
@@ -151,8 +151,8 @@ public record ApiResponse(
     }
 
     /**
-     * Returns whether the status is anything other than 404. For example, a KV read returns 404 if
-     * the key does not exist or no key has the requested prefix.
+     * Returns false if the status is 404, and true for every other status, including errors. For
+     * example, a KV read returns 404 if the key does not exist or no key has the requested prefix.
      */
     public boolean found() {
         return status != 404;

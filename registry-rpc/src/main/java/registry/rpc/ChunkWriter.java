@@ -14,8 +14,9 @@ import registry.common.limit.ClientQuota;
 /**
  * A handoff between the thread that generates a streaming body and an RPC client that fetches it
  * one chunk at a time. The writer stays one chunk ahead of the client, which provides backpressure.
- * The writer times out if the client fetches nothing for two minutes, because an unfinished body
- * keeps an old version of the state in memory.
+ *
+ * <p>The writer times out if the client fetches nothing for two minutes. The timeout is needed
+ * because an unfinished body keeps an old version of the state in memory.
  */
 public final class ChunkWriter {
     /**

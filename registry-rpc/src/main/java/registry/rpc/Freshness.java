@@ -19,7 +19,10 @@ public enum Freshness {
      */
     public static final long NEVER = Long.MAX_VALUE;
 
-    /** Classifies the time since a server was last known to be up to date with its leader. */
+    /**
+     * Returns the freshness of a server's state, given the time in milliseconds since the server
+     * was last known to be up to date with its leader.
+     */
     public static Freshness of(long lastContactMillis) {
         if (lastContactMillis == NEVER) {
             return NOT_CAUGHT_UP;

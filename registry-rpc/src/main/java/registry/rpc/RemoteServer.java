@@ -28,19 +28,22 @@ import registry.rpc.transport.PeerDialer;
 public final class RemoteServer implements RpcTarget, AutoCloseable {
     /**
      * The margin that is added to a request's maximum processing time when its timeout is computed.
+     * It is also the entire timeout of a cancellation or a chunk fetch.
      */
     private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
     private static final long WRITE_TIMEOUT_MILLIS = 30_000;
 
-    /** The maximum time that a write waits for room in the connection's send queue. */
+    /**
+     * The maximum time that a write or a chunk fetch waits for room in the connection's send queue.
+     */
     private static final long ENQUEUE_TIMEOUT_MILLIS = 1_000;
 
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The size up to which a request does not count against the quota of the client that sent it.
-     * Such small requests need no quota, because the per-client connection limit already bounds
+     * The maximum size of a request that does not count against the quota of the client that sent
+     * it. Such small requests need no quota, because the per-client connection limit already bounds
      * their total memory.
      */
     private static final int MAX_UNCOUNTED_BYTES = 1 << 10;

@@ -74,10 +74,11 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /**
-     * Checks the length of a string.
+     * Rejects a string that is longer than {@code maxLength} characters.
      *
-     * @param field where the string appears in the request
-     * @throws ApiException BAD_REQUEST if it has more than {@code maxLength} characters
+     * @param field the name of the request field that contains the string, for use in the error
+     *     message
+     * @throws ApiException {@code BAD_REQUEST} if the string is too long
      */
     public static void checkLength(String field, String value, int maxLength) {
         if (value.length() > maxLength) {
@@ -97,7 +98,10 @@ public record RequestLimits(BodyLimits bodies) {
                 : bodies.jsonMaxBodySize();
     }
 
-    /** Returns the error for a body above {@link #maxBodyBytes}, with Consul's message. */
+    /**
+     * Returns the error for a body that is larger than {@link #maxBodyBytes}. The message has the
+     * same format as Consul's.
+     */
     public ApiException bodyTooLarge(Set<RouteFlag> flags, long bytes) {
         String consulDocs = "https://www.consul.io/docs/agent/options.html#";
         String setting =
@@ -112,9 +116,9 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /**
-     * Checks the number of operations in a transaction.
+     * Rejects a transaction that has more than {@code MAX_TXN_OPS} operations.
      *
-     * @throws ApiException TOO_LARGE if there are too many
+     * @throws ApiException {@code TOO_LARGE} if the limit is exceeded
      */
     public static void checkTxnOps(int count) {
         if (count > MAX_TXN_OPS) {
@@ -124,9 +128,10 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /**
-     * Checks the limits of a decoded transaction. The size is computed from the keys and values.
-     * The size of the JSON is not used, because the agent adds default values when it re-encodes
-     * the transaction.
+     * Rejects a decoded transaction that has too many operations, an oversized value, or too large
+     * a total size. The total size is computed from the keys and values of the KV operations. The
+     * size of the JSON is not used, because the agent adds default values when it re-encodes the
+     * transaction.
      *
      * @throws ApiException {@code TOO_LARGE} if a limit is exceeded
      */

@@ -6,15 +6,18 @@ package registry.rpc;
  */
 public enum RouteFlag {
     /**
-     * Rejects a {@code ?ns} parameter or an {@code X-Consul-Namespace} header with any value other
-     * than {@code default}, because namespaces are not supported.
+     * The agent rejects a {@code ?ns} parameter or an {@code X-Consul-Namespace} header with any
+     * value other than {@code default}, because namespaces are not supported.
      */
     NAMESPACED,
-    /** Rejects a {@code ?dc} other than the agent's own datacenter. */
+    /** The agent rejects the request if {@code ?dc} names another datacenter. */
     DATACENTER,
-    /** Leaves the ACL check to the remote servers if {@code ?dc} names another datacenter. */
+    /**
+     * If {@code ?dc} names another datacenter, the agent skips its own ACL check and leaves the
+     * check to that datacenter's servers.
+     */
     FORWARDED,
-    /** Takes the target datacenter from the request body instead of {@code ?dc}. */
+    /** The agent takes the target datacenter from the request body instead of from {@code ?dc}. */
     BODY_DATACENTER,
     /**
      * The path ends in a service name. If the token may not read the service, the response must not

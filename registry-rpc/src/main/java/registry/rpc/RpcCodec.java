@@ -23,7 +23,9 @@ public final class RpcCodec {
     public static final byte CANCEL = 3;
     public static final byte STATUS = 4;
 
-    /** The maximum request size. Larger requests are rejected without being buffered. */
+    /**
+     * The maximum size of an encoded request. Larger requests are rejected without being buffered.
+     */
     public static final int MAX_REQUEST_BYTES = 4 << 20;
 
     /** The upper limit for the wait time of a blocking query. */

@@ -93,7 +93,7 @@ public interface RpcRoute {
                 || param.equals(IgnoredParams.PARAM);
     }
 
-    /** A lookup of routes by the names in incoming requests. */
+    /** A function that resolves the route name in an incoming request to a route. */
     @FunctionalInterface
     interface Lookup {
         /** Returns the route with the given {@linkplain #name name}, or null if there is none. */

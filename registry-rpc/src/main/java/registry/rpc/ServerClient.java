@@ -16,7 +16,10 @@ import registry.api.json.Json;
  * whether it runs in this process. Implementations are thread-safe.
  */
 public interface ServerClient {
-    /** A decorator that delegates every method it does not override. */
+    /**
+     * A base for decorators. Each method that the decorator does not override passes its call on to
+     * {@link #serverClient}, either directly or through {@code call}.
+     */
     interface Forwarding extends ServerClient {
         /** Returns the delegate. */
         ServerClient serverClient();
@@ -94,10 +97,10 @@ public interface ServerClient {
     }
 
     /**
-     * Calls a write route with {@code body} encoded as JSON.
+     * Sends a write with {@code body} encoded as JSON, and waits for the response.
      *
-     * @throws ApiException UNKNOWN if the thread is interrupted, because the write may still be
-     *     applied; otherwise as {@link #call(ServerRequest)}
+     * @throws ApiException {@code UNKNOWN} if the thread is interrupted, because the write may
+     *     still be applied. Other failures are reported as for {@link #call(ServerRequest)}.
      */
     default ApiResponse write(RpcRoute route, Object body) {
         try {

@@ -168,7 +168,11 @@ public record ServerRequest(
                 body);
     }
 
-    /** Returns a copy that blocks until its index exceeds {@code minIndex}. */
+    /**
+     * Returns a copy that is a blocking query. The query waits until the index of its result
+     * exceeds {@code minIndex} or {@code maxWait} elapses. It does not block if {@code minIndex} is
+     * 0.
+     */
     public ServerRequest waiting(long minIndex, Duration maxWait) {
         return new ServerRequest(
                 route,
@@ -260,11 +264,11 @@ public record ServerRequest(
     }
 
     /**
-     * Returns {@link #name()}, which must not be empty.
+     * Returns {@link #name()} after verifying that it is not empty.
      *
      * @param description what the name refers to, such as {@code "node name"}; used in the error
      *     message
-     * @throws ApiException BAD_REQUEST if the name is empty
+     * @throws ApiException {@code BAD_REQUEST} if the name is empty
      */
     public String name(String description) {
         if (name.isEmpty()) {

@@ -29,8 +29,8 @@ import registry.server.state.Table;
 import registry.server.state.TableDef;
 
 /**
- * Authenticates the caller of a request, and filters the state to the rows that the caller may
- * read.
+ * The ACL enforcement of a server. It resolves a request's credential, checks that the caller may
+ * run the query, and filters the state to the rows that the caller may read.
  */
 final class AccessControl implements AclFilter {
     private final TokenResolver tokens;

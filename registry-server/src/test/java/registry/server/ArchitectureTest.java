@@ -156,8 +156,9 @@ class ArchitectureTest {
                     .resideInAPackage("org.rocksdb..");
 
     /**
-     * A command must have the same effect on every server, so the leader supplies its time and
-     * random values.
+     * Forbids reading a clock or generating random values while a command is applied. A command
+     * must have the same effect on every server, so the leader supplies any timestamps and random
+     * values that the command needs.
      */
     @ArchTest
     static final ArchRule fsmPathHasNoClock =

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.ConsulNamingStrategy;
 
 /**
- * Generates JSON for any record type by reflection. A few fields get an extreme value. Most are
- * absent or valid, so the server often accepts the result.
+ * Generates JSON for a record type by reflection. A few fields get an extreme value. Most fields
+ * are absent or valid, so the server often accepts the result.
  */
 final class ExtremeJson {
     static final List<String> STRINGS =
@@ -115,7 +115,10 @@ final class ExtremeJson {
         return choices.get(random.nextInt(choices.size()));
     }
 
-    /** Escapes every non-ASCII character, because UTF-8 cannot encode a lone surrogate. */
+    /**
+     * Returns the text as a JSON string literal. Every non-ASCII character is escaped, because the
+     * text may contain a lone surrogate, which UTF-8 cannot encode.
+     */
     static String quote(String text) {
         var json = new StringBuilder("\"");
         for (char c : text.toCharArray()) {

@@ -85,7 +85,7 @@ class ExtremeValuesTest {
 
     private record Authorization(String resource, String segment, String access) {}
 
-    /** The body type of each write route that has a JSON body. */
+    /** The body type of each route that takes a JSON body. */
     private static final Map<String, Class<?>> BODIES =
             Map.ofEntries(
                     entry("PUT /v1/catalog/register", CatalogRegistration.class),
@@ -364,7 +364,10 @@ class ExtremeValuesTest {
                 route.path().endsWith("/state/") ? "any" : json.pick(List.of("a", id, id)));
     }
 
-    /** Names and parameters arrive as UTF-8, so they cannot contain a lone surrogate. */
+    /**
+     * Returns either the given valid value or, at random, an extreme string. Lone surrogates are
+     * replaced, because paths and query parameters arrive as UTF-8 and cannot contain them.
+     */
     private String pathValue(String valid) {
         return json.nextIsExtreme()
                 ? new String(json.pick(ExtremeJson.STRINGS).getBytes(UTF_8), UTF_8)
@@ -415,7 +418,10 @@ class ExtremeValuesTest {
         test.server.privilegedClient().call(TestServer.request(write));
     }
 
-    /** Applies commands directly, as log replay does, so no validation filters their values. */
+    /**
+     * Applies random commands of every type and asserts that the resulting state survives a
+     * snapshot round trip. The commands bypass request validation, as they do during log replay.
+     */
     private void checkCommands(long seed) throws Exception {
         try (var _ = start(seed, true)) {
             var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
@@ -439,12 +445,14 @@ class ExtremeValuesTest {
                     try {
                         op = Json.read(json.object(type).getBytes(UTF_8), type);
                     } catch (UncheckedIOException e) {
-                        continue; // A number is out of range, or a required field is null.
+                        continue; // Skip JSON that cannot be decoded, because a number is out of
+                                  // range or a required field is null.
                     }
                     if (op instanceof FeatureLevelOp.Raise(int level)
                             && level > Features.SUPPORTED_LEVEL) {
                         neverApplied.remove(type);
-                        continue; // This command stops the server by design.
+                        continue; // Skip this command, because raising the feature level above the
+                                  // supported level halts the server.
                     }
                     boolean deduplicated = !firstPass && i % 3 == 0;
                     RequestId id = deduplicated ? new RequestId("client", ++number, number) : null;

@@ -35,8 +35,8 @@ import registry.server.raft.LocalConsensus;
 import registry.server.rpc.TokenResolver;
 
 /**
- * A server on {@link LocalConsensus} with a manual clock, fake gossip, and shortcuts for common
- * requests.
+ * A test server that runs on {@link LocalConsensus} with a manual clock and fake gossip. It
+ * provides helper methods for common requests.
  */
 public final class TestServer implements AutoCloseable {
     /** A gossip membership that the test controls. */

@@ -124,8 +124,8 @@ class WakeUpTest {
     }
 
     /**
-     * Watchers block and are woken while another thread commits at full speed. A single lost wakeup
-     * leaves a watcher blocked for five minutes.
+     * Runs many blocking queries while another thread commits writes as fast as it can. A lost
+     * wakeup would leave a query blocked for five minutes, which fails the test.
      */
     @Test
     void losesNoWakeupDuringConcurrentCommits() throws Exception {

@@ -13,7 +13,9 @@ import java.nio.file.Path;
  */
 final class RegistryBinary {
     /**
-     * Unpacks the tarball. Concurrent JVMs each unpack their own copy, and the first rename wins.
+     * The shell script that unpacks the tarball. If several JVMs run it concurrently, each unpacks
+     * into its own temporary directory. The first one renames its directory to the target, and the
+     * others discard theirs.
      */
     private static final String UNPACK =
             """

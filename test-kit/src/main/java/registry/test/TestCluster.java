@@ -24,14 +24,15 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
  * A JUnit extension that runs a cluster for the tests of a class. The servers are named s1, s2 and
- * so on, and the client agent is c1.
+ * so on, and the first client agent is c1.
  *
  * <pre>{@code
  * @RegisterExtension static final TestCluster cluster = TestCluster.of(3);
  * }</pre>
  *
- * <p>A test method parameter of type {@link URI} receives the address of the client agent's HTTP
- * API. The cluster is removed after the last test of the class, or when the JVM exits.
+ * <p>A test method parameter of type {@link URI} receives the address of the HTTP API of c1, or of
+ * s1 if the cluster has no client agents. The cluster is removed after the last test of the class,
+ * or when the JVM exits.
  */
 public final class TestCluster implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
     /** Matches the description of one agent in the JSON output of {@code registry test-cluster}. */
@@ -193,8 +194,8 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
         }
 
         /**
-         * Returns the {@code HOST:PORT} of a listener: {@code dns}, {@code gossip} or {@code
-         * server}.
+         * Returns the {@code HOST:PORT} of the {@code dns}, {@code gossip} or {@code server}
+         * listener, or an empty string if this agent does not have that listener.
          */
         public String address(String listener) {
             return fields.getOrDefault(listener, "");
@@ -225,8 +226,8 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
         }
 
         /**
-         * Returns the leader's RPC address as this agent reports it, or an empty string if there is
-         * none.
+         * Returns the leader's RPC address as this agent reports it, or an empty string if the
+         * agent knows no leader or does not respond.
          */
         private String leader() {
             try {

@@ -28,7 +28,10 @@ record GoValue(String path, JsonNode json) {
         return path.substring(path.lastIndexOf('.') + 1);
     }
 
-    /** Returns whether the value is the one that Go writes for an unset field. */
+    /**
+     * Returns whether the value is a Go zero value, or an object whose fields are all unset. Go
+     * clients send such values for fields that they have not set.
+     */
     boolean isUnset() {
         return isUnset(json);
     }
@@ -39,11 +42,13 @@ record GoValue(String path, JsonNode json) {
     }
 
     /**
-     * Converts the value.
+     * Converts the value to the given Java type.
      *
-     * @param type a primitive type, {@code String}, {@code byte[]}, {@code Duration}, {@code
-     *     JsonNode}, a record, or a {@code List} or {@code SortedMap} of these
-     * @throws ApiException with {@code BAD_REQUEST} if the value has another type
+     * @param type {@code int}, {@code long}, {@code double}, {@code Double}, {@code boolean},
+     *     {@code String}, {@code byte[]}, {@code Duration}, {@code JsonNode}, a record, or a {@code
+     *     List} or {@code SortedMap} of these
+     * @throws ApiException with {@code BAD_REQUEST} if the value cannot be converted to {@code
+     *     type}
      */
     Object as(Type type) {
         if (type instanceof ParameterizedType generic) {
@@ -107,7 +112,10 @@ record GoValue(String path, JsonNode json) {
         }
     }
 
-    /** Converts an array. Null elements are skipped if the element type is a record. */
+    /**
+     * Converts a JSON array to a list whose elements have the given type. Null elements are skipped
+     * if that type is a record.
+     */
     List<?> list(Type type) {
         boolean isRecord = type instanceof Class<?> plain && plain.isRecord();
         return expect("a list", json.isArray())
@@ -130,11 +138,11 @@ record GoValue(String path, JsonNode json) {
     }
 
     /**
-     * Checks the type of the value and returns its JSON. JSON null passes every check.
+     * Returns the JSON of this value if {@code matches} is true or the value is JSON null.
      *
      * @param type a description of the expected type, for the error message
      * @param matches whether the value has the expected type
-     * @throws ApiException with {@code BAD_REQUEST} if the check fails
+     * @throws ApiException with {@code BAD_REQUEST} if the value is not null and has the wrong type
      */
     JsonNode expect(String type, boolean matches) {
         if (matches || json.isNull()) {

@@ -240,7 +240,10 @@ public final class RequestBodyDecoder {
                 : value.as(part.type());
     }
 
-    /** Validates the fields of the given components and returns their original JSON. */
+    /**
+     * Reads the fields of the given components and verifies that each can be converted to its
+     * component's type. Returns the unconverted JSON values, keyed by field name.
+     */
     private Map<String, JsonNode> rawFields(List<GoRecord.Component> parts) {
         var fields = new HashMap<String, JsonNode>();
         for (GoRecord.Component part : parts) {
@@ -258,7 +261,7 @@ public final class RequestBodyDecoder {
         return Objects.requireNonNullElse(optional(name, String.class), "");
     }
 
-    /** Reads a field, or returns null if it is missing. */
+    /** Reads a field as the given type. Returns null if the field is missing or null. */
     public <T> @Nullable T optional(String name, Class<T> type) {
         GoValue value = take(List.of(normalizeName(name)));
         return value == null ? null : type.cast(value.as(type));

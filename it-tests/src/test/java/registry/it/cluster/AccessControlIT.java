@@ -46,8 +46,8 @@ final class AccessControlIT {
     private final ActiveFaults activeFaults = new ActiveFaults();
 
     /**
-     * A workload of requests that the worker token permits. A denied request or a response that is
-     * filtered by ACLs is a violation.
+     * A workload that sends only requests that the worker token permits. It reports a violation if
+     * a request is denied or if a response is filtered by ACLs.
      */
     private static final class PermittedRequests extends Workload {
         private static final List<String> READ_PATHS =

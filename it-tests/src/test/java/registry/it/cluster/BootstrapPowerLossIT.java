@@ -24,8 +24,8 @@ import registry.it.Soak;
 
 /**
  * Verifies that new servers survive a power failure during bootstrap. One server or all servers
- * lose power within a second of creating the data directory, or within a second of the first
- * acknowledged write. They must restart as one cluster and keep every acknowledged write.
+ * lose power up to a second after the data directory is created, or up to a second after the first
+ * write is acknowledged. The servers must restart as one cluster and keep every acknowledged write.
  */
 @ExtendWith(NodeLogs.class)
 final class BootstrapPowerLossIT {
@@ -96,7 +96,8 @@ final class BootstrapPowerLossIT {
                                         .anyMatch(node -> Files.exists(node.agent().dataDir())));
         LockSupport.parkNanos(delayMillis * 1_000_000L);
         cluster.cutPower(victims);
-        // Servers that still have power may acknowledge an in-flight write after the power cut.
+        // Stop the writers and wait for them, because servers that still have power may
+        // acknowledge more writes after the power cut.
         for (Thread writer : writers) {
             writer.interrupt();
             writer.join();

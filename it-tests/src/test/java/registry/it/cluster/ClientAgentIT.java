@@ -21,7 +21,7 @@ import registry.it.Node;
 
 /**
  * Tests how a client agent interacts with other agents. {@link registry.it.RandomCallsIT} compares
- * its responses with Consul's.
+ * a client agent's API responses with Consul's.
  */
 final class ClientAgentIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -61,8 +61,8 @@ final class ClosedPortIT {
         cluster.closePort(List.of(leader), cluster.nodes());
         await().atMost(TIMEOUT)
                 .until(() -> cluster.leader().filter(followers::contains).isPresent());
-        // Writes must also succeed on the former leader. The new leader cannot connect to that
-        // server, so the server does not know who the leader is. It relays requests through any
+        // Writes must also succeed on the former leader. That server does not know the new leader,
+        // because the new leader cannot connect to it. It therefore forwards requests through any
         // server that it can reach.
         for (Node node : cluster.nodes()) {
             await().atMost(TIMEOUT)

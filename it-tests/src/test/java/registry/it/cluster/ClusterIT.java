@@ -135,7 +135,10 @@ final class ClusterIT {
         }
     }
 
-    /** Simulates an aborted build, which kills the test JVM. */
+    /**
+     * The harness must release a cluster's processes, directories and network namespaces if the
+     * test JVM is killed, as happens when a build is aborted.
+     */
     @Test
     void releasesAllResourcesWhenTestProcessIsKilled() throws Exception {
         Process test =

@@ -47,7 +47,7 @@ final class ClusterIdentityIT {
      */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
-    /** The period during which a test verifies that a condition keeps holding. */
+    /** The period during which a test verifies that a condition remains true. */
     private static final Duration OBSERVATION_PERIOD = ADOPTION_DELAY.multipliedBy(2);
 
     private static final int STATUS_CRITICAL = 2;
@@ -147,9 +147,9 @@ final class ClusterIdentityIT {
 
             server.kill();
 
-            // The client must not switch to the stray cluster, although its own server is now
-            // down. The client saw both servers running at the same time, so it knows that the
-            // stray server does not replace its own server.
+            // The client must not switch to the stray cluster, even though the production server
+            // is now down. The client has seen both servers running at the same time, so the stray
+            // server cannot be a replacement for the production server.
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
@@ -184,8 +184,8 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Simulates a cloud provider that reassigns the address of a dead production host to a host of
-     * a test cluster.
+     * Verifies that two clusters do not merge when a cloud provider reassigns the address of a dead
+     * production host to a host in a test cluster.
      */
     @Tag("soak")
     @ParameterizedTest
@@ -199,8 +199,8 @@ final class ClusterIdentityIT {
             deadHost.kill();
             eventually().until(() -> !aliveMembers(server).contains("c1"));
 
-            // The new host has the same name, as happens when names are derived from addresses.
-            // Only the node ID differs.
+            // The new host has the same name as the dead host, as happens when names are derived
+            // from addresses. Its node ID is different.
             Node newHost = startClient(cluster, "c1", deadHost.address(), config, testServer);
             awaitCluster(newHost, "test", "production");
             eventually().until(() -> !webInstances(testServer).isEmpty());
@@ -426,7 +426,10 @@ final class ClusterIdentityIT {
         }
     }
 
-    /** Kills all servers and recovers s1 alone with {@code peers.json}. */
+    /**
+     * Kills all servers, recovers s1 as a single-server cluster with {@code peers.json}, and sets
+     * the cluster's name to {@code newName}.
+     */
     private static void recover(Cluster cluster, String newName) {
         Node survivor = cluster.node("s1");
         cluster.kill(cluster.servers());
@@ -536,7 +539,10 @@ final class ClusterIdentityIT {
         assertThat(status.exit()).as(status.all()).isEqualTo(STATUS_CRITICAL);
     }
 
-    /** Returns whether a new session acquires the lock. */
+    /**
+     * Creates a session, tries to acquire the key {@code lock} with it, and returns whether the
+     * lock was acquired.
+     */
     private static boolean tryLock(Node agent) throws Exception {
         Response created = put(agent, "/v1/session/create", "{\"NodeChecks\": []}");
         assertThat(created.status()).as(created.text()).isEqualTo(200);

@@ -12,7 +12,10 @@ final class CrashLoop {
     private final Node node;
     private final Thread supervisor;
 
-    /** Kills the agent and starts the loop. */
+    /**
+     * Kills the agent, adds a check for a nonexistent service to its configuration so that startup
+     * fails, and starts the restart loop.
+     */
     CrashLoop(Node node) {
         this.node = node;
         node.kill();

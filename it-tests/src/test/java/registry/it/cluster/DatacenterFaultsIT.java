@@ -76,8 +76,8 @@ final class DatacenterFaultsIT {
         }
 
         /**
-         * Waits until a new read and a new write have succeeded. Both must have started after this
-         * call. Then removes and returns all recorded results.
+         * Waits until a read and a write that started after this call have both succeeded, and then
+         * removes and returns all recorded results.
          */
         List<RequestResult> drain() {
             long now = System.nanoTime();

@@ -112,7 +112,10 @@ final class DiscoveryChecker {
         knownInstances.add(instance);
     }
 
-    /** Requires this instance in the response to every query that is sent from now on. */
+    /**
+     * Makes the given instance the marker. The response to every query that is sent at or after
+     * {@code now} must list it.
+     */
     synchronized void requireMarker(String instance, long now) {
         marker = instance;
         markerRequiredSince = now;

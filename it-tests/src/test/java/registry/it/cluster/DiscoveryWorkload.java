@@ -110,7 +110,10 @@ final class DiscoveryWorkload extends Workload {
         }
     }
 
-    /** Registers a new marker instance in the cluster of this server. */
+    /**
+     * Registers a new marker instance through the given server, and requires all later responses to
+     * list it.
+     */
     void addMarker(Node server) {
         String address = "198.51.100." + (markers.size() + 1);
         byte[] registration =
@@ -270,8 +273,8 @@ final class DiscoveryWorkload extends Workload {
         try {
             client.put("/v1/catalog/register", registration.getBytes(UTF_8), QUERY_TIMEOUT);
         } catch (IOException e) {
-            // A failed update is harmless, because the same update is also sent through the other
-            // servers.
+            // A failed update is harmless, because other workers also advance the index through
+            // the other servers.
         }
         LockSupport.parkNanos(QUERY_INTERVAL.multipliedBy(2).toNanos());
     }

@@ -22,9 +22,11 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload that verifies that every acknowledged write took effect. Through every agent, it
- * writes new keys, and registers and deregisters local services. Keys must be present immediately.
- * Service changes may take up to 60 seconds, because agents sync them to the catalog through
+ * A workload that verifies that every acknowledged write took effect. It writes new keys, and
+ * registers and deregisters local services, through every agent.
+ *
+ * <p>When the results are verified, all acknowledged keys must already be present. Service changes
+ * may take up to 60 more seconds to appear, because agents sync them to the catalog through
  * anti-entropy.
  */
 final class DurabilityWorkload extends Workload {

@@ -73,8 +73,9 @@ final class GossipSoakIT {
     }
 
     /**
-     * Kills and then freezes one client agent in each round. Every second round also drops 20% of
-     * packets.
+     * Measures failure detection time. In each round, one client agent is killed, restarted and
+     * then frozen, and no other member may be marked as failed. Every second round also drops 20%
+     * of packets.
      */
     @Test
     void detectsKilledAndFrozenMembersWithoutFalseFailures() throws Exception {

@@ -43,9 +43,9 @@ final class LinearizabilityChecker {
     private final Map<String, BitSet> rejectedSwaps = new HashMap<>();
 
     /**
-     * The values that the register may have needed so that indeterminate swaps could produce an
-     * observed value. For example, suppose that a read returned C, one indeterminate swap changes A
-     * to B, and another changes B to C. This set then contains A and B.
+     * The values from which a chain of indeterminate swaps leads to an observed value. For example,
+     * suppose that a read returned C, one indeterminate swap changes A to B, and another changes B
+     * to C. This set then contains A and B.
      */
     private final Set<String> prerequisiteValues = new HashSet<>();
 
@@ -112,7 +112,8 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Runs the depth-first search. It is iterative because a long history would overflow the stack.
+     * Runs the depth-first search and returns whether it found a valid order. The search is
+     * iterative, because recursion would overflow the stack on a long history.
      */
     private boolean search() {
         var path = new ArrayList<Choice>();
@@ -148,8 +149,8 @@ final class LinearizabilityChecker {
     }
 
     /**
-     * Returns whether all completed operations are linearized. Indeterminate operations may never
-     * have taken effect.
+     * Returns whether all completed operations are linearized. Indeterminate operations are
+     * ignored, because they are not required to take effect.
      */
     private boolean isComplete() {
         for (int i = linearized.nextClearBit(0);

@@ -46,8 +46,8 @@ final class MembershipObservations {
     }
 
     /**
-     * Returns the status of member {@code name} as seen by {@code observer}: 0 if the member is
-     * unknown, or -1 if the request fails.
+     * Returns the status of member {@code name} as seen by {@code observer}. Returns 0 if the
+     * observer does not know the member, and -1 if the request fails.
      */
     static int statusOf(Node observer, String name) {
         try {

@@ -436,8 +436,9 @@ final class Nemesis {
     }
 
     /**
-     * Returns the nanoseconds until one of these agents acknowledges a new write. Attempts run
-     * concurrently, so one that hangs does not delay the others.
+     * Sends writes through the given agents until one is acknowledged, and returns the elapsed time
+     * in nanoseconds. Attempts run concurrently, so one that hangs does not delay the others. If no
+     * write succeeds in time, records a violation and returns the timeout.
      */
     private long timeToWrite(Fault faultType, List<Node> agents) {
         long startNanos = System.nanoTime();
@@ -478,8 +479,8 @@ final class Nemesis {
     }
 
     /**
-     * Waits until the restarted agents respond. Their startup time does not count against the
-     * discovery deadline.
+     * Waits until all given agents respond. Callers start the discovery deadline afterward, so that
+     * it does not include the agents' startup time.
      */
     private static void awaitResponding(List<Node> nodes) {
         for (Node node : nodes) {
@@ -516,8 +517,8 @@ final class Nemesis {
 
     /**
      * Returns whether a stale read on the node finds the key that {@code timeToWrite} wrote last.
-     * This can take a minute on an overloaded host, because a restarted server must first replay
-     * its Raft log.
+     * On an overloaded host, a restarted server can take a minute to catch up, because it must
+     * first replay its Raft log.
      */
     private boolean hasCaughtUp(Node node) {
         try {

@@ -36,7 +36,8 @@ final class OtherClusters {
     }
 
     /**
-     * Starts a client agent that joins this server, and waits until the client responds or exits.
+     * Starts a client agent that joins the given server, and waits until the client responds or
+     * exits.
      */
     Node startClient(String address, Node server) {
         Node client = prepare(address, Map.of("retry_join", List.of(server.address())));

@@ -132,7 +132,10 @@ final class RegisterWorkload extends Workload {
         recordOperation(key, new Action.Swap(result.value(), value, outcome), called, returned);
     }
 
-    /** Returns the response body, or an empty string if the outcome of the write is unknown. */
+    /**
+     * Writes the value to the key. Returns the response body, or an empty string if the outcome of
+     * the write is unknown.
+     */
     private static String put(RegistryClient client, String key, String value)
             throws InterruptedException {
         try {

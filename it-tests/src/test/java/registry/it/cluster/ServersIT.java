@@ -83,7 +83,8 @@ final class ServersIT {
         String before = raftId(wiped);
         wiped.kill();
         wiped.wipe();
-        // With this setting, the wiped server could bootstrap a separate cluster.
+        // This setting would allow the wiped server to bootstrap a separate cluster. It must
+        // rejoin the existing cluster instead.
         wiped.agent().reconfigure("bootstrap_expect", 1);
         wiped.restart();
         await().atMost(TIMEOUT).until(() -> voters(leader).equals(addresses(initialServers())));
@@ -215,7 +216,7 @@ final class ServersIT {
     }
 
     /**
-     * Returns the voters' addresses as reported by this server, or an empty set if the request
+     * Returns the voters' addresses as reported by the given server, or an empty set if the request
      * fails.
      */
     private static Set<String> voters(Node node) {

@@ -17,8 +17,8 @@ import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload that verifies the reported outcome of writes. An acknowledged write must be present in
- * the agent's own cluster, and a rejected write must never be applied.
+ * A workload that verifies the reported outcome of writes. The key of an acknowledged transaction
+ * must be present in the cluster under test, and a rejected write must never be applied.
  *
  * <p>The workload sends uniquely named transactions and session creations through every agent.
  * These writes succeed only while a precondition, called the gate, is met. The workload opens and

@@ -17,7 +17,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Generates the reference of the agent's configuration keys from {@code settings.txt}. */
+/** Generates the reference page for the agent's configuration keys from {@code settings.txt}. */
 final class AgentConfigurationPage {
     private static final String SOURCE =
             "registry-agent/src/main/resources/registry/agent/config/settings.txt";
@@ -49,7 +49,10 @@ final class AgentConfigurationPage {
                     Map.entry("text-map", "map of strings"),
                     Map.entry("texts-map", "map of string lists"));
 
-    /** One line of {@code settings.txt}, whose header describes the columns. */
+    /**
+     * One configuration key, parsed from a line of {@code settings.txt}. The comment at the top of
+     * that file describes the columns.
+     */
     private record Setting(
             String section,
             List<String> names,

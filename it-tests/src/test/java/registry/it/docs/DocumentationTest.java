@@ -45,7 +45,10 @@ final class DocumentationTest {
     private static final Pattern LINK =
             Pattern.compile("\\]\\((?!\\w+:|[./]+releases/latest)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
 
-    /** The pages whose commands QuickStartIT, MigrationIT and dev/packages-test.sh run. */
+    /**
+     * The pages whose commands are run by a dedicated test: {@code QuickStartIT}, {@code
+     * MigrationIT} or {@code dev/packages-test.sh}.
+     */
     private static final List<String> PAGES_WITH_OWN_TEST =
             List.of(
                     "getting-started/quick-start.md",

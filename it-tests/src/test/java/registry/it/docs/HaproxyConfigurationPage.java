@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Generates the reference of registry-haproxy's configuration keys from its JSON Schema. */
+/**
+ * Generates the reference page for the configuration keys of {@code registry-haproxy} from its JSON
+ * Schema.
+ */
 final class HaproxyConfigurationPage {
     private static final String SOURCE =
             "registry-haproxy/src/main/resources/registry-haproxy.schema.json";
@@ -66,7 +69,8 @@ final class HaproxyConfigurationPage {
 
     private void describeChildren(String path, JsonNode schema) {
         for (Map.Entry<String, JsonNode> key : schema.path("properties").properties()) {
-            // The schema "false" forbids a key that is inherited through $ref.
+            // Skip a key whose schema is the boolean false. Such a schema forbids a key that would
+            // otherwise be inherited through $ref.
             if (key.getValue().isObject()) {
                 boolean required =
                         schema.path("required")
@@ -119,7 +123,8 @@ final class HaproxyConfigurationPage {
     }
 
     /**
-     * Merges a referenced definition into the schema. The schema's own keywords take precedence.
+     * Returns the schema merged with the definition that its {@code $ref} points to, or the schema
+     * itself if it has no {@code $ref}. The schema's own keywords take precedence.
      */
     private JsonNode resolve(JsonNode schema) {
         if (!schema.has("$ref")) {

@@ -30,7 +30,10 @@ record HttpApiPages(OpenApi api) {
                     "cached",
                     "pretty");
 
-    /** Returns the pages by their path in {@code docs/reference}. */
+    /**
+     * Returns the Markdown text of each page, keyed by the page's path relative to {@code
+     * docs/reference}.
+     */
     Map<String, String> render() {
         var pages = new LinkedHashMap<String, String>();
         Markdown index = indexIntroduction();

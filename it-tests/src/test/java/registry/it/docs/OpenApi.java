@@ -16,7 +16,7 @@ record OpenApi(String text, JsonNode root) {
     static final String SOURCE = "api-spec/src/main/resources/openapi/registry.yaml";
 
     /**
-     * One method of one path.
+     * An API operation, which is identified by an HTTP method and a path.
      *
      * @param parameters the parameters of the path and of the operation, with references resolved
      */

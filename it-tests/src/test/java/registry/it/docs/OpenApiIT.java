@@ -205,7 +205,11 @@ final class OpenApiIT {
                 .isMissingNode();
     }
 
-    /** Sends a request, validates both bodies and returns the response body if it is JSON. */
+    /**
+     * Sends a request, asserts that the response has one of the expected statuses, and records any
+     * schema violations in the request and response bodies. Returns the parsed response body, or a
+     * missing node if the body is empty or is not JSON.
+     */
     private JsonNode call(
             RegistryClient client,
             Operation operation,
@@ -244,9 +248,10 @@ final class OpenApiIT {
     }
 
     /**
-     * Replaces the variables in a path template with their values. The variable {@code {id}} takes
-     * its name from the resource that precedes it. For example, {@code /policy/{id}} uses the
-     * variable {@code policy}.
+     * Replaces each placeholder in a path template with the value of the variable of the same name,
+     * or with {@code any} if that variable is not set. The placeholder {@code {id}} instead uses
+     * the variable that is named after the preceding resource. For example, {@code /policy/{id}}
+     * uses the variable {@code policy}.
      */
     private String expand(String template) {
         String named = template.replaceFirst("/([\\w-]+)/(id/)?\\{id}", "/$1/$2{$1}");

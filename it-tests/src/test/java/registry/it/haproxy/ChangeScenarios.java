@@ -108,8 +108,9 @@ record ChangeScenarios(HaproxyEnvironment site) {
     record FlapResult(Outcome outcome, double cpuPercent, double convergenceMillis, int changes) {}
 
     /**
-     * Toggles the check of one instance {@code hertz} times per second. Then sets it to critical
-     * and to passing, and measures how long each change takes to reach HAProxy.
+     * Toggles the check of one instance between critical and passing {@code hertz} times per second
+     * for the given time. Afterward, the method sets the check to critical and then to passing, and
+     * reports the longer of the times that these two changes take to reach HAProxy.
      */
     FlapResult flap(int rate, int hertz, Duration time) {
         Instance victim = site.instances().get(1);

@@ -21,9 +21,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * A service instance that responds with its name to each HTTP request, each WebSocket message, and
- * each line {@code ping} on a plain TCP connection. A request for the path {@code /delay/N} gets
- * its response after N milliseconds.
+ * A service instance that replies with its own name. It responds to HTTP requests, to WebSocket
+ * messages, and to the line {@code ping} on a plain TCP connection. A request for the path {@code
+ * /delay/N} gets its response after N milliseconds.
  */
 final class EchoBackend implements AutoCloseable {
     private static final String WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";

@@ -71,7 +71,10 @@ final class EchoClient implements AutoCloseable {
         in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
     }
 
-    /** Returns false once the server has announced that it closes the connection. */
+    /**
+     * Returns whether the connection can be used for another request. The result is false once the
+     * server has sent {@code Connection: close} or a GOAWAY frame.
+     */
     boolean isReusable() {
         return reusable;
     }
@@ -150,8 +153,9 @@ final class EchoClient implements AutoCloseable {
     }
 
     /**
-     * Reads the response body of a stream. Headers are not decoded, so HAProxy's error pages are
-     * recognized by their HTML.
+     * Reads the response body of an HTTP/2 stream. This client does not decode headers and
+     * therefore cannot see the status code. Instead, it treats a body that is empty, starts with an
+     * HTML tag or contains a line break as an HAProxy error page, and throws an exception.
      */
     private String readHttp2Body(int stream) throws IOException {
         var body = new StringBuilder();

@@ -22,8 +22,9 @@ import registry.it.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
- * Verifies that changes under load and a registry outage cause no failed requests. {@code make
- * bench-haproxy} covers more changes and also injects faults.
+ * Tests how {@code registry-haproxy} handles registry outages, instance changes and configuration
+ * changes, using a real HAProxy. {@code make bench-haproxy} covers more changes and also injects
+ * faults.
  */
 @ResourceLock("load")
 final class HaproxyChangeIT {
@@ -76,8 +77,9 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that an instance stops receiving traffic when its port is reused by another service,
-     * or when it loses the {@code primary} tag.
+     * Verifies that HAProxy stops sending a service's requests to an instance that no longer
+     * belongs to that service. In one case, another service reuses the instance's port. In the
+     * other case, the instance loses the required {@code primary} tag.
      */
     @Test
     void stopsRoutingToInstanceThatNoLongerMatches() {

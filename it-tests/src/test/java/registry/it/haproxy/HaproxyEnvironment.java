@@ -192,8 +192,9 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Writes the configuration file with these service entries, which may be followed by a {@code
-     * publish} section. A running {@code registry-haproxy} is not notified.
+     * Writes the configuration file of {@code registry-haproxy} with the given service entries. If
+     * the text also contains a top-level {@code publish} section, the caller must already have
+     * indented the entries. A running {@code registry-haproxy} is not notified.
      */
     void writeServices(String services) {
         writeConfig(
@@ -202,10 +203,11 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Writes the configuration file. A running {@code registry-haproxy} is not notified.
+     * Writes the configuration file of {@code registry-haproxy}. A running {@code registry-haproxy}
+     * is not notified.
      *
      * @param haproxyKeys additional lines of the {@code haproxy} section
-     * @param sections the top-level sections that follow it
+     * @param sections the top-level sections that follow the {@code haproxy} section
      */
     void writeConfig(String haproxyKeys, String sections) {
         var text = new StringBuilder("agents:\n");

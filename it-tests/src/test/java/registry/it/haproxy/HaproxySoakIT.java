@@ -328,7 +328,10 @@ final class HaproxySoakIT {
         }
     }
 
-    /** Paces the load. No assertion depends on these pauses. */
+    /**
+     * Sleeps for the given time to pace the actions and the clients. No assertion depends on these
+     * pauses.
+     */
     private static void pause(int millis) {
         LockSupport.parkNanos(Duration.ofMillis(millis).toNanos());
     }

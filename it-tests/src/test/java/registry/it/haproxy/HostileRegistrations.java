@@ -63,7 +63,8 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
     /**
      * The result of an attack.
      *
-     * @param injections the unexpected listeners, proxies, servers and configuration lines
+     * @param injections descriptions of the unexpected listeners, proxies, servers and
+     *     configuration lines. The list also has an entry if {@code registry-haproxy} has exited.
      * @param unreported the IDs of the invalid instances that the registry accepted but the {@code
      *     status} command does not list
      * @param lostBackends the number of valid backends that HAProxy no longer serves

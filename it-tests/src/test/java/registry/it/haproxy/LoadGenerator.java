@@ -25,9 +25,9 @@ import org.awaitility.Awaitility;
 
 /**
  * An open-loop HTTP load generator, which sends GET requests at a fixed rate without waiting for
- * earlier responses. Every second request opens a new connection, and the others reuse keep-alive
- * connections. Requests are never retried. Latency is measured from the scheduled start of a
- * request to avoid coordinated omission.
+ * earlier responses. Half of the requests open a new connection, and the other half reuse an idle
+ * keep-alive connection if there is one. Requests are never retried. Latency is measured from the
+ * scheduled start of a request to avoid coordinated omission.
  */
 final class LoadGenerator implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 20_000;
@@ -170,9 +170,9 @@ final class LoadGenerator implements AutoCloseable {
     }
 
     /**
-     * Lets the load run for about {@code time}. This method waits for a number of requests instead
-     * of sleeping. For example, at 200 requests per second, a time of two seconds means 400 more
-     * requests.
+     * Blocks while the load runs for about the given time. Instead of sleeping, this method waits
+     * until the corresponding number of requests has been sent. For example, at 200 requests per
+     * second, a time of two seconds means 400 more requests.
      */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);

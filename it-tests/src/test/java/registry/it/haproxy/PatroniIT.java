@@ -36,9 +36,10 @@ import registry.it.AgentProcess;
 import registry.it.Ports;
 
 /**
- * Tests the HAProxy configuration in {@code docs/guides/postgresql-failover.md} by failing over two
- * PostgreSQL servers under Patroni while pooled clients write. HAProxy's log shows when each
- * connection was open and when each member was up.
+ * Tests the HAProxy configuration in {@code docs/guides/postgresql-failover.md}. Patroni fails over
+ * between two PostgreSQL servers while clients write through HAProxy. The test then uses HAProxy's
+ * log to verify that connections were opened only to a server that was up, and that they were
+ * closed promptly when that server went down.
  */
 @Tag("soak")
 final class PatroniIT {
@@ -75,7 +76,10 @@ final class PatroniIT {
     private final int[] ports = Ports.free(2);
     private final int restPort = ports[1];
 
-    /** The member that accepted the last write of each client. */
+    /**
+     * The address of the Patroni member that accepted each client's last write, keyed by client
+     * number.
+     */
     private final Map<Integer, String> lastWrite = new ConcurrentHashMap<>();
 
     private final Queue<String> replicaConnections = new ConcurrentLinkedQueue<>();
@@ -207,7 +211,11 @@ final class PatroniIT {
         }
     }
 
-    /** Writes until the test ends, and reconnects after an error as a connection pool does. */
+    /**
+     * Inserts rows through HAProxy until the test ends. Most clients keep their connection open and
+     * reconnect only after an error, as a connection pool does. The last {@code
+     * RECONNECTING_CLIENTS} clients open a new connection for each write.
+     */
     private void write(int client, int port) {
         String insert =
                 "insert into writes values (" + client + ") returning host(inet_server_addr())";

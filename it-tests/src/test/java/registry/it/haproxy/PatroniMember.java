@@ -19,7 +19,10 @@ final class PatroniMember implements AutoCloseable {
     private final String address;
     private Process patroni;
 
-    /** Writes the configuration. All members use the same ports on different loopback addresses. */
+    /**
+     * Creates the member's directory and writes its Patroni configuration, without starting
+     * Patroni. All members use the same ports on different loopback addresses.
+     */
     PatroniMember(Path parent, String address, int port, int restPort, AgentProcess agent)
             throws IOException {
         this.directory = Files.createDirectory(parent.resolve(address));
@@ -61,8 +64,8 @@ final class PatroniMember implements AutoCloseable {
     void start() throws IOException {
         List<String> command = new ArrayList<>();
         if (System.getProperty("user.name").equals("root")) {
-            // PostgreSQL does not run as root. In this user namespace, root is mapped to the user
-            // "nobody".
+            // PostgreSQL cannot run as root, so run it in a user namespace that maps root to the
+            // user "nobody".
             command.addAll(List.of("unshare", "--user", "--map-user=65534", "--map-group=65534"));
         }
         command.addAll(List.of("patroni", directory.resolve("patroni.yaml").toString()));

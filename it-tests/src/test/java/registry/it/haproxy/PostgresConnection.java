@@ -9,7 +9,10 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 
-/** A minimal PostgreSQL client: protocol 3.0, trust authentication and simple queries. */
+/**
+ * A minimal PostgreSQL client that supports only protocol version 3.0, trust authentication and
+ * simple queries.
+ */
 final class PostgresConnection implements AutoCloseable {
     private static final int PROTOCOL_VERSION = 3 << 16;
 

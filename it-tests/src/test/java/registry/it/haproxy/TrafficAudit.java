@@ -61,8 +61,8 @@ final class TrafficAudit {
             Protocol protocol, String service, Instant connected, Instant sent, String peer) {}
 
     /**
-     * A test step, such as a kill or a restart, that the audit runs so that it can record when the
-     * step took place.
+     * A test step, such as a kill or a restart. The test passes the step to the audit, which runs
+     * it and records when it took place.
      */
     interface Action {
         void run() throws IOException;
@@ -79,8 +79,8 @@ final class TrafficAudit {
     }
 
     /**
-     * Returns whether a removed instance has been observed long enough to detect late traffic to
-     * it.
+     * Returns whether the test has watched a removed instance for long enough to detect requests
+     * that HAProxy sends to it after its removal deadline.
      */
     boolean isObservationComplete(String instance) {
         return removalDeadlines.get(instance).plus(drain).plusSeconds(5).isBefore(Instant.now());
@@ -107,8 +107,9 @@ final class TrafficAudit {
     }
 
     /**
-     * Runs and records the renaming of a service's backend. Renaming drains all open connections of
-     * the old backend.
+     * Runs the given action, which renames the HAProxy backend of a service, and records when it
+     * started and finished. The audit needs these times because a rename drains all open
+     * connections of the old backend.
      */
     void renaming(String service, Action rename) throws IOException {
         var running = new Rename(service, Instant.now(), Instant.MAX);

@@ -5,8 +5,8 @@ import java.util.function.Predicate;
 import registry.api.HealthCheck;
 
 /**
- * The evaluation of an alias check, which mirrors the worst status among the checks of another
- * service or node.
+ * Computes the result of an alias check. An alias check mirrors the worst status among the checks
+ * of another service or node.
  */
 public final class AliasCheck {
     private AliasCheck() {}

@@ -5,8 +5,8 @@ import java.util.Optional;
 import registry.rpc.ServerClient;
 
 /**
- * One type of health check. The components of an implementing record are the fields of the check
- * definition that are specific to that type.
+ * A health check of a specific type, such as HTTP or TCP. Most implementations are records whose
+ * components are the fields of the check definition that are specific to that type.
  */
 public interface Check {
     /**
@@ -25,8 +25,8 @@ public interface Check {
      * Runs the check once and blocks until the result is known. A failure is returned as a result
      * and is not thrown.
      *
-     * <p>The check's timeout limits how long this method blocks. The exception is an alias check of
-     * another node, whose blocking query waits for up to five minutes.
+     * <p>This method normally blocks for no longer than the check's timeout. However, an alias
+     * check of another node uses a blocking query, which can wait for up to five minutes.
      *
      * @throws InterruptedException if the thread is interrupted, which aborts the check
      */

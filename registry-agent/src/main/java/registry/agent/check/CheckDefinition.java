@@ -114,8 +114,8 @@ public record CheckDefinition(
     }
 
     /**
-     * Returns the type of the matching {@link CheckKind}, or an empty string for a check that only
-     * stores a status.
+     * Returns the name of the check's type, such as {@code http}, or an empty string if the
+     * definition matches no {@link CheckKind}.
      */
     public String type() {
         CheckKind kind = CheckKind.of(this, CheckKind.ALL);

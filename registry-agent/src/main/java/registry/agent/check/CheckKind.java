@@ -47,8 +47,8 @@ public record CheckKind(
     }
 
     /**
-     * Returns the first type that matches the definition, or null for a check that only stores a
-     * status.
+     * Returns the first type that matches the definition, or null if none does. A periodic type
+     * matches only if the definition has an interval.
      */
     static @Nullable CheckKind of(CheckDefinition definition, List<CheckKind> kinds) {
         return kinds.stream()

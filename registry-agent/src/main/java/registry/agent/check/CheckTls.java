@@ -25,9 +25,9 @@ public final class CheckTls {
     public record Options(ClientTls tls, String serverName) {}
 
     /**
-     * A host name for the SNI extension, encoded as in Go. The JDK's own SNI support is too strict:
-     * it omits names without a dot, and {@code SNIHostName} rejects underscores, which are common
-     * in container names.
+     * A host name for the SNI extension. As in Go, any name is accepted and a trailing dot is
+     * removed. The JDK's own SNI support is too strict: it omits names without a dot, and {@code
+     * SNIHostName} rejects underscores, which are common in container names.
      */
     private static final class ServerName extends SNIServerName {
         ServerName(String name) {

@@ -55,7 +55,7 @@ final class Http2Connection implements AutoCloseable {
     /** The default of SETTINGS_MAX_FRAME_SIZE, which this client does not raise. */
     private static final int MAX_FRAME_BYTES = 16 << 10;
 
-    /** The maximum size of a header block, and of the body. */
+    /** The size limit that applies separately to each header block and to the response body. */
     private static final int MAX_CONTENT_BYTES = 256 << 10;
 
     /**
@@ -250,7 +250,10 @@ final class Http2Connection implements AutoCloseable {
         out.writeBytes(frame.payload);
     }
 
-    /** Reads the next frame, and acknowledges it if it is a SETTINGS or PING frame. */
+    /**
+     * Reads the next frame. Sends an acknowledgment for a SETTINGS or PING frame, unless the frame
+     * is itself an acknowledgment.
+     */
     private Frame read() throws IOException {
         long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
         if (remainingMillis <= 0) {

@@ -13,7 +13,8 @@ import registry.common.net.GoUrl;
 /**
  * A check that sends an HTTP request. A 2xx status is passing, 429 is a warning, and anything else
  * is critical. Unless {@code disableRedirects} is set, the check follows up to ten redirects, to
- * HTTP and HTTPS URLs only. The output includes the end of the response body.
+ * HTTP and HTTPS URLs only. The check reads up to about 1 MiB of the response body, and its output
+ * includes the last bytes that were read.
  */
 record HttpCheck(
         String http,

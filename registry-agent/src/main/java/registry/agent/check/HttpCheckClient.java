@@ -37,8 +37,8 @@ public record HttpCheckClient(
         long deadline,
         int maxBytes) {
     /**
-     * The number of body bytes after which reading stops. The check result depends only on the
-     * status.
+     * The number of body bytes after which reading stops. The rest can be skipped because only the
+     * HTTP status code determines whether the check passes.
      */
     private static final long MAX_BODY_BYTES = 1 << 20;
 
@@ -218,7 +218,7 @@ public record HttpCheckClient(
                 }
             } catch (IOException e) {
                 // Ignore errors while reading the body, such as a timeout on a slow stream,
-                // because only the status determines the result.
+                // because only the HTTP status code determines whether the check passes.
             }
         }
         return new Response(code, response.status(), response.header("Location"), output.text());

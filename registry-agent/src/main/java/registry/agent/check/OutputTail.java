@@ -7,7 +7,10 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** A buffer that keeps only the last bytes of a stream of any length. This class is thread-safe. */
+/**
+ * A bounded buffer that retains the most recent bytes written to it and discards older ones. This
+ * class is thread-safe.
+ */
 public final class OutputTail {
     private final int limit;
 

@@ -31,8 +31,9 @@ import registry.common.net.IpNetwork;
  */
 final class TcpDialer {
     /**
-     * The platform threads that perform DNS lookups. The system resolver can block indefinitely. On
-     * a virtual thread, such a lookup would pin one of the few carrier threads. Idle threads exit.
+     * The platform threads that perform DNS lookups. Virtual threads are not used, because the
+     * system resolver can block indefinitely and would pin one of the few carrier threads. Idle
+     * threads exit after ten seconds.
      */
     private static final ExecutorService RESOLVER =
             new ThreadPoolExecutor(
@@ -45,8 +46,8 @@ final class TcpDialer {
                     new ThreadPoolExecutor.DiscardPolicy());
 
     /**
-     * The link-local and cloud metadata networks, where any local process can obtain the host's
-     * credentials.
+     * The link-local and cloud metadata networks. Restricted checks may not connect to them,
+     * because a metadata service gives the host's credentials to any local process.
      */
     private static final List<IpNetwork> METADATA_NETWORKS =
             Stream.of(
@@ -68,9 +69,9 @@ final class TcpDialer {
     private TcpDialer() {}
 
     /**
-     * Runs a check in restricted mode, which prevents server-side request forgery (SSRF). In this
-     * mode, the check cannot connect to link-local or cloud metadata addresses, even through a host
-     * name or a redirect.
+     * Runs a check in restricted mode, which protects against server-side request forgery (SSRF).
+     * In this mode, the check cannot connect to link-local or cloud metadata addresses, even
+     * through a host name or a redirect.
      */
     static CheckResult runRestricted(Check check, Check.Context context)
             throws InterruptedException {

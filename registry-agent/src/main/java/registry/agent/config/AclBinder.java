@@ -10,7 +10,10 @@ import registry.agent.token.AgentTokenType;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
-/** Binds the {@code acl} section and the equivalent top-level keys of older Consul versions. */
+/**
+ * Converts the {@code acl} section and the equivalent top-level keys of older Consul versions to
+ * the ACL configuration.
+ */
 record AclBinder(Settings settings, Settings acl) {
     private static final List<String> DOWN_POLICIES =
             List.of("extend-cache", "async-cache", "allow", "deny");

@@ -41,7 +41,7 @@ record AddressTemplate(String key, HostDefaults host) {
                             + " 203.0.113.0/24 240.0.0.0/4 ::1/128 ::/128 64:ff9b::/96 100::/64 2001::/23"
                             + " 2001:db8::/32 2002::/16 fc00::/7 fe80::/10");
 
-    /** Reserved networks, by the number of their RFC. */
+    /** The reserved networks, keyed by the number of the RFC that defines them. */
     private static final Map<String, List<IpNetwork>> RFCS =
             Map.of(
                     "1918", networks("10.0.0.0/8 172.16.0.0/12 192.168.0.0/16"),
@@ -50,8 +50,8 @@ record AddressTemplate(String key, HostDefaults host) {
                     "6890", RFC_6890);
 
     /**
-     * Replaces each action in {@code text} with its result. {@code key} names the setting in error
-     * messages.
+     * Replaces each template action (an expression in double braces) in {@code text} with its
+     * result. {@code key} names the setting in error messages.
      */
     static String expand(String key, String text, HostDefaults host) {
         Matcher action = ACTION.matcher(text);
@@ -72,8 +72,8 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     /**
-     * Returns the addresses that can be advertised: private IPv4 addresses, or public IPv6
-     * addresses.
+     * Returns the host's addresses that can be advertised. These are its public IPv6 addresses if
+     * {@code v6} is true, and its private IPv4 addresses otherwise.
      */
     static List<String> reachable(boolean v6, HostDefaults host) {
         return new AddressTemplate("", host)

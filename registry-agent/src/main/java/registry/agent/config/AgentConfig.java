@@ -30,8 +30,9 @@ import registry.server.config.ServerConfig;
 
 /**
  * The agent's configuration after defaults, files and flags have been merged and validated. The
- * components are named after the keys in {@code settings.txt}. To add a setting, add a line to that
- * file, add a component to the appropriate record, and read the key in that record's binder.
+ * configuration keys are defined in {@code settings.txt}. To add a setting, add a line to that
+ * file, add a component to the appropriate record, and read the key in the binder that creates that
+ * record, such as {@code ConfigBinder}.
  */
 public record AgentConfig(
         NodeConfig node,
@@ -172,7 +173,7 @@ public record AgentConfig(
         }
     }
 
-    /** The listening ports. A port of -1 is disabled. */
+    /** The ports on which the agent listens. A value of -1 disables the listener. */
     public record Ports(int dns, int http, int https, int serfLan, int serfWan, int server) {}
 
     /**

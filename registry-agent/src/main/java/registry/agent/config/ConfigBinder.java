@@ -29,8 +29,8 @@ import registry.server.catalog.MetadataValidator;
 import registry.server.config.ServerConfig;
 
 /**
- * Converts the merged settings to an {@link AgentConfig}, and validates the rules that involve
- * several keys.
+ * Converts the merged settings to an {@link AgentConfig}. Rejects invalid values and conflicting
+ * combinations of keys.
  */
 record ConfigBinder(
         Settings settings, boolean devMode, HostDefaults hostDefaults, Consumer<String> warnings) {

@@ -52,9 +52,9 @@ public final class ConfigLoader {
     private @Nullable Report report;
 
     /**
-     * A report that shows whether the agent would reject, warn about or support each setting in a
-     * set of Consul configuration files. An entry about a single setting includes the name of the
-     * file that contains the setting.
+     * A compatibility report for a set of Consul configuration files. It lists the errors that
+     * would prevent the agent from starting, the warnings, and the supported settings. An entry
+     * about a single setting includes the name of the file that contains the setting.
      */
     public record Report(List<String> rejected, List<String> warnings, List<String> supported) {}
 
@@ -82,8 +82,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Returns the services that the files define. All other content is validated and then
-     * discarded.
+     * Returns the services that the files define. The other settings in the files are not used, but
+     * their keys and value types must be valid, as must any check and watch definitions.
      */
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());

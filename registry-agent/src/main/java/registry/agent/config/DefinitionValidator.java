@@ -94,8 +94,9 @@ public final class DefinitionValidator {
     }
 
     /**
-     * Validates the rules that service checks and standalone checks share. For example, a check
-     * must have the interval or TTL that its type requires, and must not use a reserved ID.
+     * Validates a check against the rules that apply to both service checks and standalone checks.
+     * For example, a check must have the interval or TTL that its type requires, and must not use a
+     * reserved ID.
      */
     private static Optional<String> validateCheck(CheckDefinition check) {
         boolean probed =
@@ -126,7 +127,10 @@ public final class DefinitionValidator {
                 .map(text -> "Invalid check: " + text);
     }
 
-    /** Validates the weights of an instance. */
+    /**
+     * Validates the weights of a service instance. The passing weight must be at least 1, the
+     * warning weight must not be negative, and neither may exceed 65535.
+     */
     public static Optional<String> validateWeights(Weights weights) {
         return firstViolation(
                 rule(weights.passing() < 1, "Passing must be greater than 0"),
@@ -167,7 +171,10 @@ public final class DefinitionValidator {
         return status.isEmpty() || STATUSES.contains(status);
     }
 
-    /** Returns whether the name is a valid DNS label. Other names are accepted with a warning. */
+    /**
+     * Returns whether the name can be used as a DNS label, that is, whether it consists of 1 to 63
+     * ASCII letters, digits and hyphens.
+     */
     public static boolean isDnsName(String name) {
         return DNS_LABEL.matcher(name).matches();
     }

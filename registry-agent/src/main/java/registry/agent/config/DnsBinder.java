@@ -20,7 +20,9 @@ import registry.api.json.GoDuration;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 
-/** Binds the DNS settings: {@code dns_config}, the domains and the recursors. */
+/**
+ * Converts the {@code dns_config} section, the domains and the recursors to the DNS configuration.
+ */
 record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
     private static final Pattern DOMAIN =
             Pattern.compile("[a-z0-9_-]{1,63}(\\.[a-z0-9_-]{1,63}){0,7}");

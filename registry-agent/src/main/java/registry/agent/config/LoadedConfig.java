@@ -17,7 +17,10 @@ import registry.agent.config.ValueType.Section;
  */
 public record LoadedConfig(
         AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
-    /** Returns the keys that differ in {@code next} and take effect only after a restart. */
+    /**
+     * Returns the keys whose values differ between this configuration and {@code next} and that
+     * cannot be changed without a restart.
+     */
     public List<String> changesRequiringRestart(LoadedConfig next) {
         var changed = new ArrayList<String>();
         addChanges(SettingsTable.CONFIG, settings, next.settings, changed);

@@ -147,8 +147,8 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Returns the section with the API's field names. Defaults are applied, ranges are checked, and
-     * ignored keys are omitted.
+     * Converts this section to a JSON object that uses the API's field names. Defaults are applied,
+     * ranges are checked, and ignored keys are omitted.
      */
     private ObjectNode json() {
         ObjectNode json = JsonNodeFactory.instance.objectNode();

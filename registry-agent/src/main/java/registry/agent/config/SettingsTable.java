@@ -22,7 +22,10 @@ final class SettingsTable {
     /** All keys that a configuration file may contain. */
     static final Section CONFIG = new SettingsTable().section("");
 
-    /** The trimmed columns of each line, by section. */
+    /**
+     * The lines of {@code settings.txt}, grouped by section name. Each line is split into its
+     * columns, without surrounding whitespace.
+     */
     private final Map<String, List<String[]>> lines = new LinkedHashMap<>();
 
     private SettingsTable() {
@@ -45,7 +48,10 @@ final class SettingsTable {
         return byName.values();
     }
 
-    /** Normalizes a key for lookup in a section. */
+    /**
+     * Converts a key to lower case and removes its underscores, so that its snake_case and
+     * CamelCase spellings find the same setting.
+     */
     static String normalizeKey(String key) {
         return key.toLowerCase(Locale.ROOT).replace("_", "");
     }

@@ -123,7 +123,7 @@ final class SourceReader {
                         .formatted(name, name, DurableFiles.reason(cause)));
     }
 
-    /** Parses JSON. Empty input is an empty object. */
+    /** Parses JSON. Returns an empty object if the input is empty. */
     static JsonNode parse(String name, byte[] text) {
         try {
             JsonNode tree = READER.readTree(text);

@@ -109,8 +109,9 @@ final class SourceValidator {
     }
 
     /**
-     * Returns whether a value enables anything. Returns false for {@code false}, empty values, and
-     * numbers that are not positive.
+     * Returns whether a value turns a feature on. Returns false for {@code false}, empty values,
+     * numbers that are not positive, and objects with {@code enabled = false}. Other lists and
+     * objects are active if they contain an active value or a sidecar service.
      */
     private static boolean isActive(JsonNode value) {
         if (value.isContainerNode()) {
@@ -140,8 +141,8 @@ final class SourceValidator {
     }
 
     /**
-     * Returns the element of a single-element list, or any other value unchanged. Such a list is
-     * accepted wherever a single value is expected.
+     * Returns the element of a single-element list, or any other value unchanged. This allows such
+     * a list to be used in place of a single value.
      */
     private static JsonNode unwrapped(JsonNode raw) {
         return raw.isArray() && raw.size() == 1 ? raw.get(0) : raw;

@@ -12,8 +12,9 @@ import registry.common.tls.TlsFiles;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Binds the TLS settings. A key in {@code tls.internal_rpc} or {@code tls.https} takes precedence
- * over {@code tls.defaults}, which takes precedence over the top-level key.
+ * Converts the TLS settings to the TLS configuration for RPC, HTTPS and health checks. A key in
+ * {@code tls.internal_rpc} or {@code tls.https} takes precedence over {@code tls.defaults}, which
+ * takes precedence over the top-level key.
  */
 record TlsBinder(Settings settings) {
     private static final String RPC = "internal_rpc";
@@ -55,7 +56,11 @@ record TlsBinder(Settings settings) {
         return tls;
     }
 
-    /** Binds the HTTPS settings. {@code addresses} is empty if HTTPS is disabled. */
+    /**
+     * Validates the HTTPS settings and returns the HTTPS configuration.
+     *
+     * @param addresses the addresses to listen on, or an empty list if HTTPS is disabled
+     */
     Https https(List<String> addresses) {
         var https =
                 new Https(
@@ -103,7 +108,10 @@ record TlsBinder(Settings settings) {
         return file == null ? sectionWith(protocol, "ca_path").path("ca_path") : file;
     }
 
-    /** Returns the section with the highest precedence that sets the key. */
+    /**
+     * Returns the section with the highest precedence that sets the key. Returns the top-level
+     * settings if neither the protocol's section nor {@code tls.defaults} sets it.
+     */
     private Settings sectionWith(String protocol, String key) {
         Settings tls = settings.section("tls");
         Settings specific = tls.section(protocol);

@@ -35,7 +35,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                     "checks", Set.of("service", "state", "filter"),
                     "event", Set.of("name"));
 
-    /** The required parameter of each watch type. */
+    /** The name of the required parameter, for each watch type that has one. */
     private static final Map<String, String> REQUIRED =
             Map.of("key", "key", "keyprefix", "prefix", "service", "service");
 

@@ -56,8 +56,9 @@ public final class ConsulMigration {
     }
 
     /**
-     * Detects Consul data and creates the marker file. Must be called before the database is
-     * created in the directory.
+     * Creates the marker file if this is the first start in a directory that contains Consul data.
+     * The returned migration imports data only if the marker file exists. Must be called before the
+     * database is created in the directory.
      */
     public static ConsulMigration begin(Path dataDir) throws IOException {
         Path markerFile = dataDir.resolve("consul-import");
@@ -211,9 +212,9 @@ public final class ConsulMigration {
     }
 
     /**
-     * Waits for a leader and returns whether this server is the leader and the only peer. Returns
-     * false if the server has joined an existing cluster, because the import must not overwrite
-     * that cluster's state.
+     * Waits for a leader and returns whether this server is the leader and the only Raft peer.
+     * Returns false if the server has joined an existing cluster, because the import must not
+     * overwrite that cluster's state.
      */
     private boolean awaitSoleLeadership(AgentConfig config, Server server) throws IOException {
         String localAddress =

@@ -135,7 +135,7 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Waits for a leader, without a timeout, and then replaces the database.
+     * Waits indefinitely until the cluster has a leader, and then replaces the database.
      *
      * @param gossip creates the gossip membership for a node ID
      * @return the open membership, which the caller must close

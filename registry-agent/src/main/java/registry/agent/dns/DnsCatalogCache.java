@@ -77,7 +77,7 @@ final class DnsCatalogCache {
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
     private final BoundedCache<Key, Cached> cache = new BoundedCache<>(MAX_CACHED_BYTES);
 
-    /** Service names by instance address. */
+    /** The service names, keyed by the hex-encoded IP address of an instance. */
     @GuardedBy("this")
     private Map<String, String> addresses = Map.of();
 
@@ -112,10 +112,12 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Confirms with the servers that a datacenter does not exist.
+     * Queries the catalog of a datacenter that this agent does not know, to determine whether
+     * NXDOMAIN is a safe response. Returns normally if the servers reject the datacenter as
+     * nonexistent, or if the query succeeds.
      *
-     * @throws ApiException if the servers cannot confirm this. For example, a server that has just
-     *     started cannot tell an unreachable datacenter from a nonexistent one.
+     * @throws ApiException if the query fails for any other reason. For example, a server that has
+     *     just started cannot tell an unreachable datacenter from a nonexistent one.
      */
     void checkUnknown(String datacenter) {
         if (!mayBlock) {
@@ -137,8 +139,8 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Returns the TTL in seconds for a service: the exact {@code service_ttl} entry, otherwise the
-     * longest matching wildcard entry, otherwise 0.
+     * Returns the TTL in seconds for a service. An exact {@code service_ttl} entry takes precedence
+     * over the longest matching wildcard entry. Returns 0 if no entry matches.
      */
     long ttl(String service) {
         String name = service.toLowerCase(Locale.ROOT);
@@ -156,7 +158,10 @@ final class DnsCatalogCache {
                 .toSeconds();
     }
 
-    /** Returns the instances of a service that have no critical check. */
+    /**
+     * Returns the instances of a service that have no critical check and whose address can be used
+     * in a DNS record.
+     */
     List<DnsInstance> instances(String service, String zone) {
         ApiResponse reply = read(HealthEndpoint.SERVICE, service);
         return getOrParse(
@@ -186,7 +191,7 @@ final class DnsCatalogCache {
         return List.copyOf(all);
     }
 
-    /** Executes a prepared query. An unknown query has an empty result. */
+    /** Executes a prepared query. Returns an empty result if the query does not exist. */
     QueryResult executeQuery(String query, String node, DnsPeer dnsClient, String zone) {
         Map<String, List<String>> params =
                 Map.of(
@@ -251,7 +256,7 @@ final class DnsCatalogCache {
                                 true, name.length() - suffix.length(), suffix, 0, suffix.length()));
     }
 
-    /** Returns the node names by hex-encoded IP address. */
+    /** Returns a map from hex-encoded IP addresses to node names. */
     Map<String, String> nodeAddresses() {
         return nodes().byAddress();
     }
@@ -273,9 +278,9 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Returns the service names by hex-encoded IP address, for instances that have a service
-     * address. Building the map requires reading all instances, so concurrent calls are coalesced.
-     * One read serves every caller that arrived before the read started.
+     * Returns a map from hex-encoded IP addresses to service names, for instances that have a
+     * service address. Building the map requires reading all instances, so concurrent calls are
+     * coalesced. One read serves every caller that arrived before the read started.
      */
     Map<String, String> serviceAddresses() {
         long requestedNanos = System.nanoTime();

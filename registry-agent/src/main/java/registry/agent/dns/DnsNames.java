@@ -25,8 +25,8 @@ final class DnsNames {
 
     /**
      * Joins the parts into an absolute name. Returns null if a label is empty or too long, or if
-     * the name exceeds 255 bytes. Such input is possible because node names do not have to be valid
-     * DNS names.
+     * the name exceeds 255 bytes. This can happen in normal operation, because node names do not
+     * have to be valid DNS names.
      */
     static @Nullable Name of(String... parts) {
         var wire = new ByteArrayOutputStream();

@@ -27,8 +27,9 @@ import registry.rpc.ServerClient;
 
 /**
  * The transport-independent DNS query handler. Names in the configured domains are answered by
- * {@link AuthoritativeAnswers}, reverse lookups from the catalog, and all other names by the
- * recursors. The behavior follows Consul 1.9.8.
+ * {@link AuthoritativeAnswers}. Reverse lookups are answered from the catalog if possible. All
+ * other queries are forwarded to the recursors, if any are configured. The behavior follows Consul
+ * 1.9.8.
  */
 final class DnsQueryHandler {
     private static final Logger log = LoggerFactory.getLogger(DnsQueryHandler.class);
@@ -124,9 +125,9 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Parses a query, but first rejects it if it has too many records. A legitimate query has few
-     * records. A crafted one with thousands of names and long compression pointer chains would take
-     * a second to parse.
+     * Parses a query, or throws if its header declares too many records. A legitimate query has
+     * only a few records, whereas a crafted query with thousands of names and long chains of
+     * compression pointers would take a second to parse.
      */
     private static Message parse(byte[] packet) throws IOException {
         var header = new Header(packet);

@@ -4,7 +4,10 @@ import java.util.List;
 import java.util.Set;
 import org.xbill.DNS.Type;
 
-/** The parsed meaning of a query name within the Consul domain. */
+/**
+ * The result of parsing a query name in the Consul domain. It identifies the type of lookup and
+ * what to look up.
+ */
 sealed interface QuestionName {
     /** A node lookup. The node name may contain dots. */
     record OfNode(String node) implements QuestionName {}
@@ -36,8 +39,8 @@ sealed interface QuestionName {
     Nonexistent NONEXISTENT = new Nonexistent();
 
     /**
-     * The keywords that this agent serves. The other keywords require a service mesh, which is not
-     * supported.
+     * The subset of {@code KEYWORDS} that this agent serves. The remaining keywords require a
+     * service mesh, which is not supported.
      */
     Set<String> SUPPORTED_KEYWORDS = Set.of("node", "service", "query", "addr");
 

@@ -30,8 +30,8 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
     private static final String VALUE_ONLY_PREFIX = "rfc1035-";
 
     /**
-     * Converts a registered address, or returns null if it is neither an IP address nor a valid
-     * host name.
+     * Creates a target from the address of a node or service. Returns null if the address is
+     * neither an IP address nor a valid host name.
      *
      * @param tagged the tagged addresses, or null. An entry such as {@code lan_ipv6} or {@code
      *     wan_ipv4} supplies the address of the other IP family.

@@ -40,8 +40,8 @@ final class Recursors {
     private static final Logger log = LoggerFactory.getLogger(Recursors.class);
 
     /**
-     * The maximum number of pending queries, so that an unresponsive recursor cannot exhaust the
-     * resources that catalog queries need.
+     * The maximum number of pending queries. The limit prevents an unresponsive recursor from
+     * exhausting the resources that catalog queries need.
      */
     private static final int MAX_PENDING_QUERIES = Math.min(512, FileDescriptorLimit.share(1));
 
@@ -87,11 +87,12 @@ final class Recursors {
     }
 
     /**
-     * Tries the recursors in turn and returns the first usable response, with the ID and question
-     * of {@code query}. Returns null if all of them fail. Blocks.
+     * Tries the recursors in turn and returns the first usable response, rewritten to carry the ID
+     * and question of {@code query}. Returns null if all recursors fail, or if the query is dropped
+     * because too many are pending. This method blocks.
      *
-     * <p>A query that is identical to a pending one is not forwarded again, and waits for the same
-     * response. This also breaks forwarding loops. If a recursor sends the query back to this
+     * <p>A query that is identical to a pending one is not forwarded again, but waits for the same
+     * response. This also breaks forwarding loops: if a recursor sends the query back to this
      * agent, the first attempt times out and the next recursor is tried.
      */
     @Nullable Message resolve(Message query, boolean tcp, InetAddress client) {

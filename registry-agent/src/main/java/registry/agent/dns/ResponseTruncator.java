@@ -39,13 +39,14 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     private static final int MAX_UDP_BYTES = 65_507;
 
     /**
-     * The size limit for clients on public networks, which avoids IP fragmentation on common paths.
+     * The maximum size of a UDP response to a client on a public network. This size avoids IP
+     * fragmentation on most network paths.
      */
     private static final int MAX_PUBLIC_UDP_BYTES = 1232;
 
     /**
-     * The maximum ratio of response size to query size for clients on public networks, which limits
-     * DNS amplification attacks.
+     * The maximum ratio of response size to query size for clients on public networks. This limit
+     * mitigates DNS amplification attacks.
      */
     private static final int MAX_AMPLIFICATION = 10;
 
@@ -81,7 +82,10 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
                 allowedBytes, maxAnswers, opt != null || allowedBytes < clientMaxBytes);
     }
 
-    /** Returns an upper bound for the number of answers of a type that fit in the message. */
+    /**
+     * Returns an upper bound on the number of answers of the given record type that fit in the
+     * message.
+     */
     int maxFittingAnswers(int type) {
         return Math.max(
                 1,

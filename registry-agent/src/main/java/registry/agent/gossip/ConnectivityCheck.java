@@ -75,8 +75,9 @@ public final class ConnectivityCheck {
     }
 
     /**
-     * Probes a member on behalf of another node. The address comes from the member table, so a
-     * requester cannot make this node connect to an arbitrary host. Blocks.
+     * Probes a member on behalf of another node, and blocks until the probe completes. The address
+     * comes from the member table, so a requester cannot make this node connect to an arbitrary
+     * host.
      */
     ProbeResult probeMember(String nodeId) {
         return table.all().stream()

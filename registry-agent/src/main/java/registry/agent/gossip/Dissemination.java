@@ -48,8 +48,9 @@ class Dissemination {
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The rate limit for full-table responses in table comparisons, in milliseconds per member. For
-     * example, a node with a table of 100 members responds with its table at most once every five
+     * The minimum delay after this node has sent records in a table comparison before it responds
+     * to a new comparison with its full table. The value is multiplied by the number of members.
+     * For example, a node with 100 members in its table sends the table at most once every five
      * seconds.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
@@ -110,7 +111,10 @@ class Dissemination {
         }
     }
 
-    /** Sends this node's record together with records of other members. */
+    /**
+     * Sends this node's own record and the given member records to {@code to}. Does nothing if
+     * {@code to} is null.
+     */
     void send(@Nullable MemberRecord to, List<MemberRecord> members) {
         send(to, GossipMessage.of(node.record(), clock.upMillis(), members));
     }

@@ -55,10 +55,10 @@ class FailureDetector {
     private static final long PROBE_INTERVAL_MILLIS = 200;
 
     /**
-     * How long a process may be silent before it is considered failed. The timeout must tolerate an
-     * outage of five seconds. It adds one heartbeat interval, because the last heartbeat can
-     * precede the outage by that much. It also adds two probe intervals, so that a probe can
-     * succeed after the outage.
+     * How long a process may be silent before it is considered failed. The timeout is the sum of
+     * three parts: the five-second outage that must be tolerated; one heartbeat interval, because
+     * the last heartbeat can precede the outage by that much; and two probe intervals, so that a
+     * probe can succeed after the outage.
      */
     private static final long FAILURE_TIMEOUT_MILLIS =
             5_000 + HEARTBEAT_INTERVAL_MILLIS + 2 * PROBE_INTERVAL_MILLIS;
@@ -88,9 +88,10 @@ class FailureDetector {
     private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * How long a neighbor must keep responding to pings while its heartbeats are overdue before
-     * this node reports the heartbeats as missing. The delay prevents a false report at the end of
-     * a pause or a partition, when a ping response can arrive just before the next heartbeat.
+     * The delay before this node reports a neighbor's heartbeats as missing. It is measured from
+     * the first ping response that arrives while the heartbeats are overdue. The delay prevents a
+     * false report at the end of a pause or a partition, when a ping response can arrive just
+     * before the next heartbeat.
      */
     private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
@@ -256,9 +257,9 @@ class FailureDetector {
     }
 
     /**
-     * Emits a {@code HeartbeatsMissing} action if the neighbor to report has changed. If the
-     * heartbeats of several neighbors are missing, the action names only one of them, preferably a
-     * server. If no heartbeats are missing, the action's neighbor is null.
+     * Emits a {@code HeartbeatsMissing} action that names a neighbor whose heartbeats are missing,
+     * or null if there is none. If there are several such neighbors, a server is preferred. Does
+     * nothing if the result is the same as last time.
      */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =
@@ -315,9 +316,9 @@ class FailureDetector {
     }
 
     /**
-     * Selects the members that are requested to ping a suspect on behalf of this node. The members
-     * are chosen from the suspect's other neighbors. If this node is not one of the suspect's
-     * neighbors, it selects at most two, because several nodes are already probing the suspect.
+     * Selects the members that will ping a suspect on behalf of this node. They are chosen from the
+     * suspect's other neighbors. If this node is not one of the suspect's neighbors, it selects at
+     * most two, because several nodes are already probing the suspect.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
         return node.sample(
@@ -429,7 +430,10 @@ class FailureDetector {
                 .isPresent();
     }
 
-    /** Handles a datagram that is addressed to this process. */
+    /**
+     * Handles a datagram that is addressed to this process. Records heartbeats and ACKs, responds
+     * to pings, and relays the pings and ACKs of indirect probes.
+     */
     void onDatagram(Datagram datagram, InetSocketAddress from) {
         UUID source = datagram.source();
         UUID target = datagram.target();
@@ -478,8 +482,8 @@ class FailureDetector {
     }
 
     /**
-     * Returns the member at an address. Datagrams are relayed only to the addresses of known
-     * members.
+     * Returns the member that has the given address, or empty if there is none. Callers use this to
+     * relay datagrams only to known members.
      */
     private Optional<MemberRecord> findMemberAt(InetSocketAddress address) {
         return node.table.all().stream()

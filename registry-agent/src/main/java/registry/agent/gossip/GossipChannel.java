@@ -10,8 +10,8 @@ import registry.agent.gossip.encryption.GossipSockets;
  * The JGroups channel that connects the agents of a cluster. Its protocol stack consists only of
  * {@link GossipTcp} and {@link GossipEventLoop}.
  *
- * <p>The channel does not use JGroups views, which are the member lists of JGroups. If the
- * transport received a view, it would close its connections to all nodes that are not in the view.
+ * <p>The channel does not use views (JGroups' own membership lists). If the transport received a
+ * view, it would close its connections to all nodes that are not in the view.
  */
 final class GossipChannel extends JChannel {
     static final String CLUSTER = "registry";

@@ -63,8 +63,9 @@ public final class GossipMembership implements Membership {
     private static final long LEAVE_TIMEOUT_MILLIS = 5_000;
 
     /**
-     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. It is
-     * short because agents that start together do not all begin listening at the same moment.
+     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. The
+     * first retry comes quickly because, when agents start together, the first attempt often fails
+     * only because the other agent is not listening yet.
      */
     private static final long INITIAL_JOIN_BACKOFF_MILLIS = 1_000;
 
@@ -114,8 +115,8 @@ public final class GossipMembership implements Membership {
     private volatile long lastJoinAttempt;
 
     /**
-     * Whether the listeners have been notified of the latest change. This flag coalesces bursts of
-     * changes.
+     * Whether the listeners have been notified of the latest change. While the flag is false, a
+     * notification is already scheduled, so a burst of changes results in a single notification.
      */
     private final AtomicBoolean listenersNotified = new AtomicBoolean(true);
 
@@ -278,7 +279,8 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Checks that the TCP gossip port can be bound. JGroups does not report why binding fails.
+     * Verifies that the TCP gossip port can be bound, by binding and releasing it. This separate
+     * check is needed because JGroups does not report why binding fails.
      *
      * @throws ListenException if the port is in use or the bind address does not exist on this host
      */
@@ -315,7 +317,8 @@ public final class GossipMembership implements Membership {
         if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
             schedule(
                     () -> {
-                        // As in Consul, a node that is one of its own join addresses has joined.
+                        // As in Consul, the join counts as successful if one of the join addresses
+                        // is this node's own address.
                         if (!nameConflict.hasMetOthers() && !seeds.includesSelf()) {
                             fatal.complete(
                                     "max join retry exhausted: could not join any retry_join "
@@ -417,10 +420,10 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Verifies that at least one joined address may belong to this datacenter. An address is
-     * excluded only if a node of another datacenter has responded there.
+     * Counts the successful joins. A join counts as successful unless a node of another datacenter
+     * has responded at the address.
      *
-     * @return the number of addresses that were not excluded
+     * @return the number of successful joins, which is at least one
      * @throws ApiException with Consul's message if all addresses belong to other datacenters
      */
     private int requireSameDatacenter(List<Seed> joined) {

@@ -91,7 +91,9 @@ record GossipMessage(
         return new GossipMessage(self, upMillis, members, false, null, null, null, null, null);
     }
 
-    /** Creates the first message to a member, which requests its full member table. */
+    /**
+     * Creates a message that introduces the sender and requests the receiver's full member table.
+     */
     static GossipMessage hello(MemberRecord self, long upMillis) {
         return new GossipMessage(self, upMillis, List.of(), true, null, null, null, null, null);
     }

@@ -24,8 +24,8 @@ import registry.common.limit.ClientQuota;
 import registry.common.util.ByteArrays;
 
 /**
- * The JGroups TCP transport, adapted so that sending never blocks and incoming messages have a size
- * limit and a read timeout. The JGroups sender threads are not used, because the sockets from
+ * The JGroups TCP transport, with two changes: sending never blocks, and incoming messages have a
+ * size limit and a read timeout. The JGroups sender threads are not used, because the sockets from
  * {@link GossipSockets} queue outgoing data themselves.
  */
 final class GossipTcp extends TCP {
@@ -149,8 +149,8 @@ final class GossipTcp extends TCP {
         try {
             srv.getConnection(to);
             if (!srv.running()) {
-                // The transport stopped while connecting. The peer would reject a new connection
-                // from this address while this one is open.
+                // The transport was stopped while connecting, so close the new connection. If it
+                // stayed open, the peer would reject later connections from this address.
                 disconnect(to);
             }
             return srv.running();

@@ -32,8 +32,8 @@ final class KeyringManager implements AutoCloseable {
     private static final long OPERATION_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * The maximum number of times that a request is sent. Removing a key closes the connections
-     * that use it, so a request or response can be lost in transit.
+     * The maximum number of times that a request is sent. Retries are needed because removing a key
+     * closes the connections that use it, which can lose a request or response in transit.
      */
     private static final int MAX_ATTEMPTS = 4;
 
@@ -108,7 +108,10 @@ final class KeyringManager implements AutoCloseable {
         return new KeyringReport(others.size() + 1, keys, primary, errors);
     }
 
-    /** Applies a request to the local keyring asynchronously and returns the response. */
+    /**
+     * Applies a request to the local keyring asynchronously, and returns a future that completes
+     * with the response.
+     */
     CompletableFuture<KeyringResponse> onRequest(KeyringRequest request) {
         return CompletableFuture.supplyAsync(() -> execute(request), writer);
     }

@@ -6,7 +6,10 @@ package registry.agent.gossip;
  * out.
  */
 class LocalClock {
-    /** How late a step may run before the delay is treated as a stall. */
+    /**
+     * The maximum time by which a protocol step may start late before this process is considered to
+     * have stalled.
+     */
     private static final long STALL_THRESHOLD_MILLIS = 20;
 
     private final long started;

@@ -115,8 +115,8 @@ final class LocalNode {
     }
 
     /**
-     * Checks whether a received record about this node has to be refuted, and raises the local
-     * incarnation if the refutation requires it. Does nothing while this node is leaving.
+     * Prepares to refute a received record about this node, raising the local incarnation if
+     * necessary. Does nothing if this node is leaving or if the received record is outdated.
      *
      * <p>A record is about this node if it has this node's process ID, name or node ID. It may be a
      * failure report, a forgery, or the record of another process. A new version is enough to

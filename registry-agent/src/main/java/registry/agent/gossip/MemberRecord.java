@@ -193,8 +193,8 @@ record MemberRecord(
     }
 
     /**
-     * Returns whether this record is a restart of {@code earlier}: a later process with the same
-     * name or node ID at the same address.
+     * Returns whether this record describes a restart of the agent in {@code earlier}: a different
+     * process with a higher incarnation, the same address, and the same name or node ID.
      */
     boolean replaces(MemberRecord earlier) {
         return conflictsWith(earlier)

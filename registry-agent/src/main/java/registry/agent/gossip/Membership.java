@@ -14,7 +14,8 @@ public interface Membership extends MembershipView, AutoCloseable {
     Member self();
 
     /**
-     * Joins the agents at the given addresses ({@code host} or {@code host:port}). Blocks.
+     * Joins the agents at the given addresses ({@code host} or {@code host:port}). Blocks until
+     * every address has been tried.
      *
      * @return the number of addresses that were joined
      * @throws registry.api.ApiException with Consul's message if no address could be joined
@@ -37,9 +38,9 @@ public interface Membership extends MembershipView, AutoCloseable {
     void forceLeave(String node, boolean prune);
 
     /**
-     * Registers a listener that is called once, with the reason, if this node must stop. There are
-     * two such cases. Another live member may have this node's name or ID, or the join attempts may
-     * be exhausted. The time allowed for joining is {@code retry_max} times {@code retry_interval}.
+     * Registers a listener that is called once, with the reason, if this node must stop. This
+     * happens when another live member has this node's name or ID, or when this node fails to join
+     * the cluster within {@code retry_max} times {@code retry_interval}.
      */
     void onFatal(Consumer<String> listener);
 

@@ -70,8 +70,8 @@ class MembershipProtocol {
     private static final int MAX_TABLE_RECIPIENTS = 1_024;
 
     /**
-     * The interval at which this node contacts another process that has the same name or node ID.
-     * Once the cluster has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies
+     * The interval between attempts to contact another process that has this node's name or node
+     * ID. Once the cluster has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies
      * instead.
      */
     private static final long CLAIM_INTERVAL_MILLIS = 500;
@@ -315,9 +315,9 @@ class MembershipProtocol {
      * Tries to reconnect to a random failed member by sending the member its own FAILED record. If
      * the member is running and was only partitioned, it refutes the record.
      *
-     * <p>Every node calls this method once a second, but sends with a probability of the number of
-     * failed members divided by the number of live members. The cluster as a whole therefore
-     * contacts each failed member at most about once a second.
+     * <p>Every node calls this method once a second, but sends the record only with probability
+     * {@code failed members / live members}. The cluster as a whole therefore contacts each failed
+     * member at most about once a second.
      */
     private void reconnect() {
         if (!failed.isEmpty() && node.random.nextInt(liveCount) < failed.size()) {
@@ -504,9 +504,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles the sender's own record in a received message. The record is not stored while the
-     * sender is still starting. It is also not stored if another live process has the sender's name
-     * or node ID, unless the sender has replaced that process in a restart.
+     * Stores the sender's own record from a received message and, if the sender requested it,
+     * responds with the full member table. The record is not stored while the sender is still
+     * starting. If another live process has the sender's name or node ID, the record is not stored
+     * and the table is not sent, unless the sender is a restart of that process.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -515,11 +516,11 @@ class MembershipProtocol {
         }
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
-                // Another live process, the holder, already has the sender's name or node ID. Send
-                // the holder's record to the sender, which reacts in one of two ways. A sender at
-                // a different address contacts the holder to resolve the conflict. A sender at the
-                // same address refutes the record if it is still running. Usually that sender has
-                // exited, and its message was only delayed.
+                // Another live process (the holder) already has the sender's name or node ID, so
+                // send the holder's record to the sender. If the sender is at a different address,
+                // it contacts the holder to resolve the conflict. If it is at the same address, it
+                // has usually exited and this message was delayed. If it is still running, it
+                // refutes the record.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -548,10 +549,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether this node has stored a live record of a process that contradicts what the
-     * process says about itself. A stored record contradicts the sent record if the two differ and
-     * the sent record does not supersede it. The caller then sends the stored record to the
-     * process, so that the process can refute it.
+     * Returns whether the stored live record of a process contradicts the record that the process
+     * itself has sent. This is the case if the two records differ and the sent record does not
+     * supersede the stored one. The caller then sends the stored record to the process, so that the
+     * process can refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
         return stored.isLive()
@@ -624,7 +625,7 @@ class MembershipProtocol {
         }
         MemberRecord known = table.findByProcess(update.process()).orElse(null);
         if (known != null && !known.name().equals(update.name())) {
-            return; // A process never changes its name.
+            return; // A process never changes its name, so this update is invalid.
         }
         MemberRecord displaced = table.displacedBy(update).orElse(null);
         if (displaced != null) {
@@ -748,6 +749,8 @@ class MembershipProtocol {
 
     /**
      * Handles a gossiped record of this process, or of another process with this node's name or ID.
+     * Refutes the record if necessary. If the record describes a live process at another address,
+     * also contacts that process to resolve the name conflict.
      */
     private void onUpdateOfSelf(MemberRecord update) {
         if (update.process().equals(node.id())
@@ -779,9 +782,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles a direct message from another process that has this node's name or ID. The process
-     * with the longer uptime keeps the name. A message from this node's own address is ignored,
-     * because its sender is this node's previous process.
+     * Resolves a name conflict after a direct message from another process that has this node's
+     * name or ID. The process with the longer uptime keeps the name. A message from this node's own
+     * address is ignored, because its sender is this node's previous process.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
         if (isPreviousLocalProcess(record)) {

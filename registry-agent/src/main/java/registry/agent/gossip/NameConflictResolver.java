@@ -85,11 +85,10 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records that this node currently has neighbors, and marks the node as accepted by the cluster
-     * if it has been a member for long enough. A name conflict does not stop an accepted node.
-     *
-     * <p>The node is accepted if no claim is active and {@code metOthersAt} is older than the
-     * conflict timeout plus the quiet period (10.5 seconds).
+     * Records that this node currently has neighbors. Also marks the node as accepted by the
+     * cluster if no claim is active and the first call to this method was more than 10.5 seconds
+     * ago (the conflict timeout plus the quiet period). A name conflict does not stop an accepted
+     * node.
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {

@@ -16,8 +16,8 @@ final class ProbeTarget {
     final InetSocketAddress address;
 
     /**
-     * Whether the process is monitored continuously. Any other process is monitored only until it
-     * responds.
+     * Whether the process is a neighbor. Neighbors are monitored continuously; other processes are
+     * monitored only until they respond.
      */
     boolean isNeighbor;
 
@@ -45,8 +45,8 @@ final class ProbeTarget {
     long suspectAt = NEVER;
 
     /**
-     * Whether a refused connection means that the process has exited permanently and is not
-     * restarting.
+     * Whether a refused connection should be treated as a permanent exit of the process rather than
+     * as a restart.
      */
     boolean failsWhenRefused;
 

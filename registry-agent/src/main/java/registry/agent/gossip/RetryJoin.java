@@ -139,7 +139,8 @@ final class RetryJoin {
     }
 
     /**
-     * Returns a seed for each join address and each remembered member. May block on DNS lookups.
+     * Returns the seeds for the join addresses and the remembered members, skipping this node's own
+     * addresses and names that cannot be resolved. May block on DNS lookups.
      */
     List<Seed> seeds() {
         Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
@@ -229,7 +230,7 @@ final class RetryJoin {
     }
 
     /**
-     * Resolves a join address to all of its socket addresses. May block.
+     * Resolves a join address to all of its socket addresses. May block on a DNS lookup.
      *
      * @throws UnknownHostException if the host cannot be resolved, or the address or port is
      *     invalid

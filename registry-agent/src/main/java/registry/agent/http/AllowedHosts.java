@@ -55,8 +55,9 @@ final class AllowedHosts {
     }
 
     /**
-     * Returns whether the name cannot exist in public DNS. Examples are container names, and
-     * Kubernetes service names in requests forwarded by a sidecar proxy.
+     * Returns whether the name is private, which means that it has no dots or ends in a suffix such
+     * as {@code .internal} or {@code .svc}. Examples are container names and the Kubernetes service
+     * names in requests that a sidecar proxy forwards.
      */
     static boolean isPrivate(String host) {
         String name = normalize(host);

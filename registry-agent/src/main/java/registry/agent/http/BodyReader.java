@@ -33,7 +33,7 @@ final class BodyReader {
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
     /**
-     * The size up to which a body does not count toward the client's quota. It is compared with the
+     * The largest body that does not count toward the client's quota. The threshold applies to the
      * estimated size of the body after decoding.
      */
     private static final int SMALL_BODY_BYTES = 4 << 10;
@@ -221,9 +221,9 @@ final class BodyReader {
     }
 
     /**
-     * Returns the error for a body that is longer than allowed.
+     * Returns the error for a body that exceeds the size limit.
      *
-     * @param length the declared length, or the bytes read so far of a chunked body
+     * @param length the declared length of the body, or the number of bytes read so far
      */
     private ApiException tooLarge(Route route, long length) {
         return limits.requests().bodyTooLarge(route.flags(), length);

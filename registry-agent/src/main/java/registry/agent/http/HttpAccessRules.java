@@ -38,8 +38,8 @@ final class HttpAccessRules {
     }
 
     /**
-     * Returns whether {@code allow_write_http_from} permits writes from the address. A null
-     * address, as on a Unix socket, is always permitted.
+     * Returns whether {@code allow_write_http_from} permits writes from the address. Writes are
+     * always permitted if that setting is empty or if the address is null, as on a Unix socket.
      */
     boolean mayWrite(@Nullable InetAddress client) {
         if (writeNetworks.isEmpty() || client == null) {

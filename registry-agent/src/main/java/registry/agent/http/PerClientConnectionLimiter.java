@@ -32,8 +32,8 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     private final ConcurrentHashMap<InetAddress, Integer> counts = new ConcurrentHashMap<>();
 
     /**
-     * The client address of each connection. It is stored because a closed connection no longer
-     * reports it.
+     * The client address of each connection. The address is stored here because Jetty no longer
+     * reports it after the connection has closed.
      */
     private final ConcurrentHashMap<Connection, InetAddress> addressByConnection =
             new ConcurrentHashMap<>();

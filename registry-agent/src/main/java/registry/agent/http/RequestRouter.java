@@ -35,8 +35,8 @@ final class RequestRouter {
 
     /**
      * The response to a KV write with a non-canonical path. Such a write is rejected instead of
-     * redirected. Clients drop the body when they follow a redirect, so they would store an empty
-     * value under a different key.
+     * redirected, because many clients drop the body when they follow a redirect and would store an
+     * empty value under a different key.
      */
     private static final ApiResponse NON_CANONICAL_KEY =
             ApiResponse.text(

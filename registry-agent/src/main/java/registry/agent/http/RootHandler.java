@@ -42,8 +42,8 @@ final class RootHandler extends Handler.Abstract {
     private static void logAccess(Request request, Routed routed) {
         if (LOG.isDebugEnabled()) {
             String query = routed.request().query().without("token").encoded();
-            // Log only the route for ACL requests, because legacy clients put the token secret in
-            // the path.
+            // For ACL endpoints, log the route's path instead of the request path, because legacy
+            // clients put the token secret in the request path.
             boolean isAcl = routed.request().path().startsWith("/v1/acl/");
             Request.addCompletionListener(
                     request,

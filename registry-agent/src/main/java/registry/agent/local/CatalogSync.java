@@ -93,8 +93,8 @@ final class CatalogSync implements AutoCloseable {
     private static final Duration MAX_DEBOUNCE_DELAY = Duration.ofSeconds(5);
 
     /**
-     * The number of groups pushed concurrently. Concurrent writes can share an fsync of the Raft
-     * log.
+     * The maximum number of groups that a sync pushes concurrently. Concurrent writes can share an
+     * fsync of the Raft log.
      */
     private static final int MAX_CONCURRENT_PUSHES = 16;
 
@@ -597,10 +597,11 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Registers a service, checks or this node's data in the catalog.
+     * Registers a service, checks or this node's data in the catalog. Changed node data is sent
+     * along with a service, but not with an update that contains only checks.
      *
-     * <p>A service's token may lack write permission on the node. If the node's data has changed,
-     * this method therefore sends it first, in a separate request with the agent's token. The
+     * <p>A service's own token may lack write permission on the node. When such a token is used,
+     * changed node data is therefore sent first, in a separate request with the agent's token. The
      * service is registered even if that request is denied. Registering a service requires only
      * that its node exists, and the leader registers a node for every gossip member.
      *

@@ -44,9 +44,9 @@ final class CheckIds {
     }
 
     /**
-     * Returns the ID under which a check is registered if another service or the node already has a
-     * check with the same ID. The result is {@code ID@SERVICE}, or {@code ID@node} for a node-level
-     * check.
+     * Returns the ID to use for a check whose original ID is already taken by a check that belongs
+     * to another service or to the node. The result is {@code ID@SERVICE}, or {@code ID@node} for a
+     * node-level check.
      */
     static String qualifiedId(CheckDefinition check) {
         return check.id() + ownerSuffix(check);

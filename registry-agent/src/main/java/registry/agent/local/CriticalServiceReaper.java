@@ -38,8 +38,9 @@ final class CriticalServiceReaper {
     }
 
     /**
-     * Deregisters services that have been critical for longer than {@code
-     * deregister_critical_service_after}. A value below one minute is treated as one minute.
+     * Deregisters each service that has a check that has been critical for longer than the check's
+     * {@code deregister_critical_service_after} setting. A positive value below one minute is
+     * treated as one minute.
      */
     private void reap() {
         for (LocalCheck check : localTables.allChecks()) {

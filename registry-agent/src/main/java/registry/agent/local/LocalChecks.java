@@ -183,8 +183,8 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Handles a check that was registered again with an unchanged definition. A TTL check has its
-     * TTL reset, and any other check runs immediately. Services often register again after they
+     * Resets the TTL of a TTL check, or runs any other check immediately. Called when a check is
+     * registered again with an unchanged definition. Services often register again after they
      * restart, so the check's last result may be outdated.
      */
     private void restart(LocalCheck check) {
@@ -249,11 +249,12 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Applies a result. A status change is synced to the catalog immediately. A change to the
-     * output alone is deferred by about {@code check_update_interval}.
+     * Applies a new result to a check and schedules a sync to the catalog. A status change and the
+     * check's first result are synced immediately. If a later result changes only the output, the
+     * sync is deferred by about {@code check_update_interval}.
      *
-     * @param newResult called under the {@link LocalTables} lock; returns null if there is no
-     *     result
+     * @param newResult supplies the result, or null if there is none. It is called under the {@link
+     *     LocalTables} lock.
      * @return whether the status or the output changed
      */
     private boolean update(
@@ -330,7 +331,10 @@ final class LocalChecks implements AutoCloseable {
         catalogSync.scheduleSync(check.group());
     }
 
-    /** Re-evaluates the aliases of local services, including aliases of aliases. */
+    /**
+     * Re-evaluates the alias checks that refer to this node or its services. The evaluation repeats
+     * while results change, because one alias check can depend on another.
+     */
     void updateAliases() {
         boolean changes = true;
         for (int step = 0; changes && step < MAX_ALIAS_STEPS; step++) {

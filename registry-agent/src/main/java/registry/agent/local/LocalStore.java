@@ -29,14 +29,22 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 /**
- * The agent's rows in the node's database. The node ID and API registrations are fsynced before
- * they are acknowledged. Check results are not fsynced, so a crash can lose the most recent ones.
- * Thread-safe.
+ * The persistent storage for the agent's local state, kept in the node's database. The node ID and
+ * API registrations are fsynced before they are acknowledged. Check results are not fsynced, so a
+ * crash can lose the most recent ones. This class is thread-safe.
  *
- * <p>The first letter of a key is the type of the row: {@code n} node ID, {@code s/ID} service,
- * {@code c/ID} check, {@code r/ID} last result of a check, {@code w/ID} last result passed to a
- * watch handler, {@code l} marker for lost results. IDs are case-insensitive and stored in lower
- * case.
+ * <p>The first letter of a key identifies the type of the row:
+ *
+ * <ul>
+ *   <li>{@code n}: the node ID
+ *   <li>{@code s/ID}: a service definition
+ *   <li>{@code c/ID}: a check definition
+ *   <li>{@code r/ID}: the last result of a check
+ *   <li>{@code w/ID}: the last result passed to a watch handler
+ *   <li>{@code l}: a marker that the check results were lost
+ * </ul>
+ *
+ * <p>IDs are case-insensitive and are stored in lowercase.
  */
 public final class LocalStore implements WatchStore {
     private static final Logger log = LoggerFactory.getLogger(LocalStore.class);
@@ -208,7 +216,10 @@ public final class LocalStore implements WatchStore {
         store.syncTo(submitted.toCompletableFuture().join());
     }
 
-    /** Blocks until all submitted changes would survive a crash of this process. */
+    /**
+     * Blocks until all submitted changes have been written to the database. The changes are not
+     * fsynced, so they survive a crash of this process but not necessarily a crash of the host.
+     */
     void flush() {
         buffer.flush();
     }

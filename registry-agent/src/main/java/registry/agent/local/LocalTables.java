@@ -238,9 +238,10 @@ final class LocalTables {
     }
 
     /**
-     * Returns the definition, with its ID changed to {@code ID@SERVICE} if a check of another
-     * service already uses the ID. Collisions are possible because a check's ID defaults to its
-     * name, and the catalog identifies a node's checks by ID alone.
+     * Returns the definition with an ID that is unique on this node. The ID is changed to {@code
+     * ID@SERVICE} (or {@code ID@node}) if a check of another service or of the node already uses
+     * it, or if this check was renamed before. Collisions are possible because a check's ID
+     * defaults to its name, and the catalog identifies a node's checks by ID alone.
      */
     @GuardedBy("this")
     private CheckDefinition withUniqueId(CheckDefinition definition) {
@@ -439,12 +440,12 @@ final class LocalTables {
     }
 
     /**
-     * Copies the values that the catalog is authoritative for into the local state. The time of a
+     * Updates the local state with the values for which the catalog is authoritative. The time of a
      * check's last status change is copied if the check has the same status locally and in the
      * catalog. With {@code enable_tag_override}, the service's tags are also copied, unless a local
      * change to the service is waiting to be pushed.
      *
-     * @param acknowledged the last acknowledged state, or null if there is none since startup
+     * @param acknowledged the last acknowledged state, or null if there has been none since startup
      * @param remote the group's current state in the catalog
      */
     synchronized void mergeFromCatalog(

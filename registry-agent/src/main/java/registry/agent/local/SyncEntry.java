@@ -54,7 +54,10 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
         return Objects.equals(service, other.service) ? null : service;
     }
 
-    /** Returns the checks that are missing from {@code other} or differ there. */
+    /**
+     * Returns the checks of this entry that are missing from {@code other} or differ from the check
+     * with the same ID in {@code other}.
+     */
     List<HealthCheck> checksNotIn(SyncEntry other) {
         return checks.values().stream()
                 .filter(check -> !check.equals(other.checks.get(check.checkId())))

@@ -118,8 +118,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Reopens the log file before the next write, for use after a tool such as logrotate has
-     * renamed it.
+     * Requests that the log file be reopened before the next write. Call this after a tool such as
+     * logrotate has renamed the file. Does nothing if no log file is configured.
      */
     public static void reopenFile() {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();

@@ -7,9 +7,10 @@ import registry.agent.gossip.Membership;
 import registry.api.Member;
 
 /**
- * Gauges for the number of cluster members and, on a server, the Raft indexes and leadership.
+ * Gauges for the number of alive clients and servers in the cluster. On a server, they also report
+ * the Raft indexes and whether this server is the leader.
  *
- * @param stats supplies the sections of {@code registry info}
+ * @param stats supplies the sections of the {@code registry info} output
  */
 public record ClusterGauges(
         Membership membership,

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 import registry.common.os.HeapMonitor;
 
 /**
- * Process metrics. They use Consul's names where the JVM has an equivalent value, and the prefix
- * {@code jvm} otherwise.
+ * Gauges for the memory, garbage collection and threads of this process. A gauge uses Consul's
+ * metric name if Consul has an equivalent, and the prefix {@code jvm} otherwise.
  */
 public final class ProcessMetrics implements Metrics.Gauges {
     private static final SortedMap<String, String> NO_LABELS = Collections.emptySortedMap();

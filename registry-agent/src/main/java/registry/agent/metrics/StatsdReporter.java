@@ -19,8 +19,8 @@ import registry.common.net.HostPort;
 
 /**
  * A background thread that sends each interval's metrics to statsd, statsite and DogStatsD as
- * {@code NAME:VALUE|TYPE} lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). Failed
- * sends are not retried, so the interval is lost.
+ * {@code NAME:VALUE|TYPE} lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). A
+ * failed send is not retried, so the metrics of that interval are lost.
  */
 public final class StatsdReporter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StatsdReporter.class);

@@ -29,8 +29,9 @@ public final class HeapTrimmer {
 
     /**
      * The number of consecutive calls to {@code check} without heap growth after which the agent is
-     * considered idle. An idle agent runs a collection if its heap has grown even slightly since
-     * the last collection.
+     * considered idle. An idle agent runs a collection if its heap has grown by more than 1 MB
+     * since the last collection, unless that collection left the heap larger than {@code
+     * LARGE_HEAP_BYTES}.
      */
     private static final int IDLE_CHECKS = 10;
 
@@ -78,8 +79,9 @@ public final class HeapTrimmer {
     }
 
     /**
-     * Runs a collection if the heap has grown substantially, or if it has grown slightly and the
-     * agent is idle.
+     * Runs a collection if the heap has grown by more than the allowed amount since the last
+     * collection. The allowance is much smaller while the agent is idle. A large heap is always
+     * allowed to double.
      */
     void check() {
         long currentBytes = heap.getAsLong();

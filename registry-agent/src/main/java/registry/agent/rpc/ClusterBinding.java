@@ -54,8 +54,8 @@ public final class ClusterBinding implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("cluster-binding").unstarted(this::run);
 
     /**
-     * The executor that writes the file in submission order, so that a hung disk does not block the
-     * binding thread.
+     * The executor that writes the cluster file. Writes run in submission order on a separate
+     * thread, so that a hung disk does not block the binding thread.
      */
     private final ExecutorService fileWriter =
             new ThreadPoolExecutor(
@@ -140,8 +140,7 @@ public final class ClusterBinding implements AutoCloseable {
      * voters are included so that an attacker cannot hide a server by forging gossip messages.
      *
      * <p>The voters are omitted while this agent knows no other gossip member. The agent should not
-     * register in the catalog during that time, because no member would detect it if the agent
-     * failed.
+     * register in the catalog during that time, because no other member could detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses =
@@ -276,7 +275,10 @@ public final class ClusterBinding implements AutoCloseable {
         }
     }
 
-    /** Clears the stored cluster ID, so that the next start selects a cluster again. Blocks. */
+    /**
+     * Stops the background thread and clears the stored cluster ID, so that the agent selects a
+     * cluster again when it next starts. Blocks until the write to the cluster file has finished.
+     */
     public void forget() {
         thread.interrupt();
         try {

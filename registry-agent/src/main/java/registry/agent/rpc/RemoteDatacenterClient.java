@@ -155,8 +155,9 @@ final class RemoteDatacenterClient extends RpcClient {
 
     /**
      * Returns the remote servers as WAN members, with the addresses at which this server reaches
-     * them. The reported state can be up to 30 seconds old. This method also triggers a health
-     * check, so that the next call returns fresher data.
+     * them. The reported state may be out of date, because an idle client probes the servers only
+     * every 30 seconds. This method also triggers a health check, so that the next call returns
+     * fresher data.
      */
     List<Member> members() {
         requestHealthCheck();

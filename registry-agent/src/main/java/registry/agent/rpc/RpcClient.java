@@ -314,9 +314,9 @@ public class RpcClient extends RetryingServerClient {
                                 "server is not responding, preferring other servers: server={}",
                                 server.address);
                     }
-                    // Abort this server's pending requests, so that they are retried on another
-                    // server. Skip this if no server is responsive, because the retries would only
-                    // add load.
+                    // Abort this server's pending requests that are safe to retry, so that they
+                    // move to another server. Skip this if no server is responsive, because the
+                    // retries would only add load.
                     if (candidates.values().stream().anyMatch(Candidate::isResponsive)) {
                         server.remote.abandon();
                     }
@@ -400,8 +400,9 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * If the given server is lagging and another server is up to date, moves the lagging server's
-     * pending requests to another server. This includes blocking queries.
+     * Aborts the given server's pending requests if that server is lagging and another server is up
+     * to date. The aborted requests are then retried on another server. Only requests that are safe
+     * to retry, such as blocking queries, are aborted.
      */
     private void abandonIfLagging(Candidate server) {
         boolean hasCurrentServer =

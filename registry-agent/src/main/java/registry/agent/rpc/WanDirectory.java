@@ -246,9 +246,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the reason why a handshake failed with a {@code retry_join_wan} server that is still
-     * being discovered. Either side may have rejected the handshake. The result is empty if no
-     * handshake was rejected.
+     * Returns the reason for a rejected handshake with one of the {@code retry_join_wan} servers
+     * that are still being discovered. Either side may have rejected the handshake. The result is
+     * empty if no handshake was rejected.
      */
     public Optional<String> rejectionReason() {
         return transport.rejectionReason(discoveryDialers.keySet());

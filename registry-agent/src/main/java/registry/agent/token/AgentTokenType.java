@@ -28,7 +28,10 @@ public enum AgentTokenType {
         this.aliases = List.of(aliases);
     }
 
-    /** Returns the type with the given name, including the names used by older Consul versions. */
+    /**
+     * Returns the type with the given name, or an empty result if the name is unknown. The names
+     * used by older Consul versions are also accepted.
+     */
     public static Optional<AgentTokenType> of(String name) {
         return Arrays.stream(values())
                 .filter(type -> type.toString().equals(name) || type.aliases.contains(name))

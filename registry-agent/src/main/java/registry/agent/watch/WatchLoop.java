@@ -17,9 +17,10 @@ public final class WatchLoop {
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /**
-     * The delay before a watch repeats its query if the first result after an agent restart has
-     * changed. The result may differ only because this node has not registered its services and
-     * checks again yet. The delay gives the node time to do so.
+     * The delay before a watch confirms a change that it sees right after an agent restart. The
+     * first result after a restart may differ from the saved state only because this node has not
+     * yet re-registered its services and checks. The watch therefore waits and repeats the query
+     * before it calls the handler.
      */
     private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 

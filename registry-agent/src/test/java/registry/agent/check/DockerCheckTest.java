@@ -18,7 +18,7 @@ import registry.agent.local.FakeServers;
 import registry.api.json.Json;
 import registry.common.tls.ClientTls;
 
-/** Tests against a stub of the Docker exec API. */
+/** Tests Docker checks against a stub of the Docker exec API. */
 class DockerCheckTest {
     private HttpServer engine;
     private int exit;

@@ -24,7 +24,10 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Tests against a server that responds with handwritten HTTP/2 frames (RFC 9113). */
+/**
+ * Tests gRPC and H2PING checks against a server that responds with handwritten HTTP/2 frames (RFC
+ * 9113).
+ */
 class GrpcCheckTest {
     /** The payload of the check's PING frame. */
     private static final String PING =
@@ -194,7 +197,7 @@ class GrpcCheckTest {
         return frame(7, 0, 0, "%08x%08x".formatted(lastStream, errorCode));
     }
 
-    /** Returns an HPACK literal that is not indexed. */
+    /** Returns a header field, encoded as an HPACK literal without indexing, as a hex string. */
     private static String field(String name, String value) {
         return "00" + text(name) + text(value);
     }
@@ -217,8 +220,8 @@ class GrpcCheckTest {
     }
 
     /**
-     * Accepts a connection, reads up to the first DATA or PING frame, and responds with the given
-     * bytes.
+     * Starts a thread that accepts one connection, reads through the first DATA or PING frame, and
+     * responds with the given bytes.
      */
     private void serve(String responseHex) {
         Thread.ofVirtual()

@@ -827,8 +827,8 @@ class ConfigLoaderTest {
     }
 
     /**
-     * Covers {@code ui_dir}, which Consul required before 0.7, when the web UI was served from a
-     * directory.
+     * Each of these keys enables the web UI. They include {@code ui_dir}, which Consul required
+     * before 0.7, when it served the web UI from a directory.
      */
     @ParameterizedTest
     @ValueSource(strings = {"ui_dir = \"/opt/ui\"", "ui_config { dir = \"/ui\" }", "ui = true"})

@@ -6,8 +6,8 @@ import java.util.List;
 import registry.api.json.Json;
 
 /**
- * A factory of agent configurations for tests. A test loads a configuration and replaces individual
- * record components by name. It therefore needs no change when a new setting is added.
+ * A factory of agent configurations for tests. Tests load a configuration and replace individual
+ * record components by name, so they do not have to change when a new setting is added.
  */
 public final class TestConfigs {
     private TestConfigs() {}

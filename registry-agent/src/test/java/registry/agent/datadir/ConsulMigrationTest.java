@@ -18,7 +18,10 @@ import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.consul.ConsulAgentStateReader;
 
-/** Tests the import of registrations from a Consul agent's data directory. */
+/**
+ * Tests the migration from a Consul agent's data directory: importing the registrations and the
+ * node ID, and waiting for a leader.
+ */
 class ConsulMigrationTest {
     private static final Instant NOW = Instant.ofEpochSecond(1_800_000_000);
 

@@ -41,8 +41,8 @@ import registry.agent.metrics.Metrics;
 import registry.api.json.Json;
 
 /**
- * Tests of wire-format responses against a static catalog. The expected behavior is that of Consul
- * 1.9.8.
+ * Tests the wire-format responses of the DNS query handler against a stub catalog. Most expected
+ * responses match those of Consul 1.9.8.
  */
 class DnsQueryHandlerTest {
     private final StubCatalog catalog = new StubCatalog();
@@ -74,7 +74,10 @@ class DnsQueryHandlerTest {
         }
     }
 
-    /** A client on a public network, whose UDP responses are limited in size. */
+    /**
+     * A client with a public IP address. The handler limits the size of UDP responses to such
+     * clients.
+     */
     private static final DnsPeer PUBLIC_CLIENT = client("8.8.8.8");
 
     private static DnsPeer client(String address) {
@@ -262,7 +265,8 @@ class DnsQueryHandlerTest {
             Message answer = tcp("Q.dots.query.dc1.consul.", Type.SRV);
             assertThat(answer.getSection(Section.ANSWER))
                     .extracting(each -> ((SRVRecord) each).getPort())
-                    // The prepared query itself decides which instances are healthy.
+                    // The DNS handler keeps the critical instance, because filtering by health is
+                    // left to the prepared query.
                     .containsExactly(9000, 9001, 9002, 9100);
             assertThat(answer.getSection(Section.ANSWER)).allMatch(each -> each.getTTL() == 7);
             assertThat(answer.getSection(Section.ADDITIONAL)).allMatch(each -> each.getTTL() == 7);

@@ -209,7 +209,7 @@ class DnsServerTest {
     }
 
     /**
-     * An in-memory catalog with slow reads, which records the peak number of concurrent readers.
+     * An in-memory catalog that delays each read and records the peak number of concurrent readers.
      */
     private static final class SlowCatalog implements ServerClient {
         private final StubCatalog catalog = catalog();

@@ -22,7 +22,10 @@ class RecursorsTest {
     private static final InetAddress OTHER_CLIENT = InetAddress.ofLiteral("10.0.0.2");
     private static final int QUESTIONS = 1000;
 
-    /** Responds only to queries for {@code good.example}. */
+    /**
+     * Runs a fake recursor that responds to queries for {@code good.example} and ignores all
+     * others.
+     */
     private static void serve(DatagramSocket socket) {
         var packet = new DatagramPacket(new byte[512], 512);
         try {
@@ -43,8 +46,8 @@ class RecursorsTest {
     }
 
     /**
-     * A client that floods the agent with unanswered queries must not prevent other clients'
-     * queries from being resolved.
+     * One client floods the agent with queries that the recursor never answers. Queries from other
+     * clients must still be resolved.
      */
     @Test
     void evictsPendingQueriesOfBusiestClient() throws Exception {

@@ -47,7 +47,7 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /** Sets a tagged address on an existing node. */
+    /** Replaces the tagged addresses of an existing node with the given address. */
     StubCatalog tagged(String node, String tag, String address) {
         nodes.computeIfPresent(
                 node,

@@ -15,8 +15,9 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Tests that send forged records about a live member into a simulated cluster. The member must
- * refute each of them, and no node may ever consider the member failed or use the forged identity.
+ * Tests how a simulated cluster handles forged records about a live member. The member must refute
+ * each record. Nodes that already know the member must never consider it failed or use the forged
+ * identity.
  */
 class ForgedRecordsTest {
     private static final long FORGED_AT_MILLIS = 20_000;

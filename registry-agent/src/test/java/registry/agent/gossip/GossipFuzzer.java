@@ -15,8 +15,9 @@ import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView;
 
 /**
- * A fuzzer for the datagrams and messages of the gossip port. Input that can be decoded is passed
- * to the membership protocol, which must handle it and keep running without an exception.
+ * A fuzzer for the datagrams and TCP messages that the gossip port receives. Any input that can be
+ * decoded is passed to the membership protocol, which must not throw an exception, either
+ * immediately or on later ticks.
  */
 public final class GossipFuzzer {
     private static final MemberRecord SELF = TestRecords.member("n1", "127.0.0.1", 1);

@@ -59,7 +59,8 @@ class GossipMembershipTest {
     void failsAfterRetryMaxWhenNoJoinAddressResponds() throws Exception {
         GossipConfig config = TestNode.config(node("n1", freePort(), freePort()));
         AgentConfig.Gossip options = TestConfigs.with(config.options(), "retryMax", 2);
-        // The attempts must outlast the one second for which startup waits for other members.
+        // Startup waits one second for other members. The join attempts must take longer than
+        // that, so that they are exhausted after startup.
         options = TestConfigs.with(options, "retryInterval", Duration.ofSeconds(1));
         var reason = new CompletableFuture<String>();
 
@@ -204,8 +205,8 @@ class GossipMembershipTest {
     }
 
     /**
-     * During startup, the agent adds listeners and publishes facts before it opens the gossip port.
-     * This test makes the calls in the same order.
+     * During startup, the agent adds listeners and publishes its gossip metadata before it opens
+     * the gossip port. This test makes the calls in the same order.
      */
     @Test
     void keepsFactsAndListenersAddedBeforeOpen() throws Exception {

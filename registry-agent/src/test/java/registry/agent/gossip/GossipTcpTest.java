@@ -38,8 +38,8 @@ class GossipTcpTest {
     void acceptsNewProcessAtAddressOfDisconnectedPeer() throws Exception {
         int one = freePort();
         int two = freePort();
-        // Of two connections between the same members, JGroups keeps the one from the higher
-        // address.
+        // When two members have two connections to each other, JGroups keeps the one that was
+        // opened by the member with the higher address.
         var watcherAddress = new InetSocketAddress(LOOPBACK, Math.max(one, two));
         var deadAddress = new InetSocketAddress(LOOPBACK, Math.min(one, two));
         var received = new CompletableFuture<Address>();

@@ -29,7 +29,7 @@ import registry.api.Member;
 import registry.api.json.Json;
 import registry.rpc.membership.MembershipView.State;
 
-/** Checks which nodes become members of a gossip cluster, using real sockets. */
+/** Tests which nodes are admitted to a gossip cluster. The tests use real sockets. */
 @Execution(ExecutionMode.CONCURRENT)
 class JoinRulesTest {
     /**

@@ -151,8 +151,8 @@ class MembershipProtocolTest {
     }
 
     /**
-     * Simulates a firewall that opens the gossip port only for TCP. Responses to outgoing datagrams
-     * may still get through.
+     * Simulates a firewall that opens the gossip port only for TCP. A stateful firewall still lets
+     * responses to outgoing datagrams through, so both cases are tested.
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})

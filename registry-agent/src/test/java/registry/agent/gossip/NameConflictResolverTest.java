@@ -81,9 +81,9 @@ class NameConflictResolverTest {
     }
 
     /**
-     * A node completes its startup alone if the other members respond too late. The node must still
-     * count as accepted by the cluster once it has had neighbors for more than 10.5 seconds, which
-     * is the conflict timeout plus the quiet period.
+     * If the other members respond too late, a node completes its startup without them. The node
+     * must still be considered accepted by the cluster once it has had neighbors for more than 10.5
+     * seconds (the conflict timeout plus the quiet period).
      */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {

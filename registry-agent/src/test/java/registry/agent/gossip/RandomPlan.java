@@ -10,9 +10,11 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * A generator of random {@link Scenario}s. A scenario injects randomly chosen faults until second
- * 38 and gives the cluster time to recover. It then kills one agent and powers off one host, and
- * all members must detect both failures in time.
+ * A generator of random {@link Scenario}s. A scenario from {@code of} injects random faults during
+ * the first 38 seconds and gives the cluster time to recover. It then kills one agent and powers
+ * off one host, and all members must detect both failures in time. A scenario from {@code
+ * ofShortOutages} contains only short outages, which must not cause any node to be marked as
+ * failed.
  */
 final class RandomPlan {
     private static final double FAULTS_END_SECONDS = 38;

@@ -38,19 +38,23 @@ final class Simulation {
     private static final long JOIN_INTERVAL_MILLIS = 30_000;
 
     /**
-     * The maximum number of addresses that a node contacts to join the cluster. They stand for the
-     * join addresses and the saved member addresses of a real agent.
+     * The maximum number of addresses that a node contacts to join the cluster. These addresses
+     * take the place of a real agent's join addresses and saved member addresses.
      */
     private static final int MAX_SEEDS = 10;
 
-    /** The period after a message during which the receiver must not mark the sender as failed. */
+    /**
+     * How long contact with a node counts as recent. After receiving a message over a working link,
+     * a node must not mark the sender as failed for this long.
+     */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
     /** The time that a refutation needs to reach all nodes, even with packet loss. */
     private static final long REFUTATION_DELAY_MILLIS = 1_000;
 
     /**
-     * The number of unanswered probes that justifies marking a node as failed under packet loss.
+     * The minimum number of recent unanswered probes after which a node may mark a running member
+     * as failed while the network is losing packets.
      */
     private static final int MIN_UNANSWERED_PROBES = 5;
 
@@ -622,7 +626,10 @@ final class Simulation {
 
     // The following methods check the invariants of the protocol.
 
-    /** Checks the changes in a node's member table for incorrect failure detections. */
+    /**
+     * Records each member that the observer has newly marked as failed. If the member is in fact
+     * running, also checks whether marking it as failed was justified.
+     */
     private void checkDetections(Process observer) {
         for (MemberRecord member : observer.table.all()) {
             State before = observer.lastSeenStates.put(member.name(), member.state());
@@ -639,7 +646,11 @@ final class Simulation {
         }
     }
 
-    /** Checks that a node is not marked as failed while most other nodes can reach it. */
+    /**
+     * Records a violation if the observer had no good reason to mark the running subject as failed.
+     * This is the case if the observer heard from the subject recently over a working link, or if
+     * most other nodes can reach the subject. The method body explains the exceptions.
+     */
     private void checkDetection(Process observer, Process subject) {
         Long last = observer.lastHeardAt.get(subject.id);
         if (last == null) {
@@ -729,9 +740,9 @@ final class Simulation {
     }
 
     /**
-     * Checks that every responsive node knows the true state of each subject. A subject is skipped
-     * if it stopped because of a name conflict, or if no running process could have observed its
-     * exit.
+     * Records a violation for each responsive node that does not know the true state of a subject.
+     * A subject is skipped if it stopped because of a name conflict, or if no running process could
+     * have observed its exit.
      */
     void checkAgreement(Collection<Machine> subjects) {
         for (Machine observer : machines.values()) {

@@ -85,9 +85,9 @@ class SimulationTest {
     }
 
     /**
-     * Returns the number of events and messages that one member of an idle cluster handles per
-     * second. The members are started one by one over 20 seconds. Also checks that the cluster
-     * detects a killed agent and a powered-off host.
+     * Returns the average number of events handled and messages sent per member per second in an
+     * idle cluster. The members are started one by one over 20 seconds. This method also asserts
+     * that the cluster detects a killed agent and a powered-off host.
      */
     private static double inputsAndMessagesPerSecond(int members) {
         var simulation = new Simulation(1, false);

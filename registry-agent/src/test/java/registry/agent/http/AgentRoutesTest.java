@@ -14,7 +14,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 
-/** Tests the {@code /v1/agent} endpoints. The expected messages were recorded from Consul 1.9.8. */
+/**
+ * Tests the {@code /v1/agent} endpoints, and the stub implementations of {@code
+ * /v1/coordinate/datacenters} and {@code /v1/config}.
+ */
 class AgentRoutesTest {
     @AutoClose private TestApi api;
 

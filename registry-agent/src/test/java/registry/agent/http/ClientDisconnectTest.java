@@ -64,8 +64,8 @@ class ClientDisconnectTest {
     }
 
     /**
-     * A read with a filter may be queued even if it is not a blocking query, so a disconnect must
-     * cancel it too.
+     * A read with a filter may have to wait in a queue even if it is not a blocking query, so it
+     * must also be canceled when the client disconnects.
      */
     @Test
     void cancelsQueuedFilterQueryOnDisconnect() throws IOException {

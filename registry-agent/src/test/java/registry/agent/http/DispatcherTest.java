@@ -19,8 +19,8 @@ import registry.common.net.PercentEncoding;
 import registry.rpc.IgnoredParams;
 
 /**
- * Tests the middleware behavior that applies to every request. The expected responses were recorded
- * from Consul 1.9.8.
+ * Tests the middleware that applies to every request, such as path decoding, {@code Host} header
+ * validation, compression and error responses.
  */
 class DispatcherTest {
     @AutoClose private TestApi api;
@@ -36,8 +36,9 @@ class DispatcherTest {
     }
 
     /**
-     * These writes must not be redirected. A client that followed the redirect would drop the body
-     * of a PUT, or delete a different key.
+     * A write to a key with a non-canonical path must be rejected instead of being redirected to
+     * the normalized path. A client that followed the redirect would drop the body of a PUT, or
+     * delete a different key.
      */
     @Test
     void rejectsWritesToNonCanonicalKeys() throws IOException {

@@ -84,7 +84,8 @@ class FairnessTest {
 
     /**
      * Starts the API so that each read from the flooding client blocks its selector thread for
-     * {@code millis}. The delay applies until the test ends.
+     * {@code millis} milliseconds. The delay applies until the test ends. Returns a counter of the
+     * delayed reads.
      */
     private AtomicInteger startWithSlowReads(long millis) throws IOException {
         var flooded = new AtomicInteger();

@@ -46,7 +46,7 @@ final class FakeServers implements ServerClient {
      */
     volatile boolean busy;
 
-    /** Increments the index and wakes all blocking queries. */
+    /** Increments the index and wakes the blocking queries that wait on an earlier index. */
     synchronized void change() {
         long now = index.incrementAndGet();
         blocked.values().removeIf(minIndex -> minIndex < now);

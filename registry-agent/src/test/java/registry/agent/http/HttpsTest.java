@@ -261,7 +261,8 @@ class HttpsTest {
     @Test
     void closesConnectionAfterHandshakeTimeout() throws Exception {
         start("server", ", \"limits\": {\"https_handshake_timeout\": \"2s\"}");
-        // Retry, because a handshake can exceed the timeout on a busy machine.
+        // Retry the first connection, because even a valid handshake can exceed the 2-second
+        // timeout on a busy host.
         try (Wire established =
                         await().atMost(60, SECONDS)
                                 .ignoreExceptions()

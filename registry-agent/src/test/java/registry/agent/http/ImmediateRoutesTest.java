@@ -27,7 +27,7 @@ import registry.api.ApiException;
 import registry.rpc.RouteFlag;
 import registry.server.config.AclConfig;
 
-/** Tests the reads that a server handles on a selector thread, where blocking is not allowed. */
+/** Tests that the reads that a server handles directly on a Jetty selector thread never block. */
 class ImmediateRoutesTest {
     private static final List<String> BLOCKING_EVENTS =
             List.of(

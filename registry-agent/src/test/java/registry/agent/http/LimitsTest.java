@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import registry.agent.config.TestConfigs;
 import registry.api.ApiException;
 
-/** Tests the limits on request size, nesting depth, connections and origin. */
+/**
+ * Tests how the HTTP server handles oversized and malformed requests, and how it enforces
+ * connection limits and access restrictions.
+ */
 class LimitsTest {
     @AutoClose private TestApi api;
 
@@ -69,8 +72,9 @@ class LimitsTest {
     }
 
     /**
-     * The server must read the body of a rejected request. Closing the connection early would fail
-     * a client that is still sending the body.
+     * The server must read and discard a small body of a rejected request, because closing the
+     * connection early would cause an error in a client that is still sending. If the body is
+     * large, the server closes the connection instead.
      */
     @Test
     void drainsBodyOfRejectedRequest() throws IOException {

@@ -50,16 +50,17 @@ import registry.server.config.AclConfig;
 
 /**
  * Tests the ACL requirements of every route against a real server with a default-deny policy. Each
- * route is called in three ways: without a token, with a token that has every permission except a
- * required one, and with a token that has exactly the required permissions.
+ * route must accept a token that has exactly the required permissions. A route that requires
+ * permissions is also called without a token, and with tokens that each lack one of those
+ * permissions.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RoutePermissionsTest {
     /**
      * The test cases, one per line. The columns are the method, the route path, the request target,
-     * a marker, the required permissions and the body. The marker is text that appears only in an
-     * authorized response. It is a dash if the route denies unauthorized requests instead of
-     * filtering its response.
+     * a marker, the required permissions and the body. The marker is text that the response must
+     * contain for the request to count as authorized, such as an entry that ACL filtering would
+     * remove. A dash means that any response other than a permission error counts as authorized.
      */
     private static final String CASES =
             """
@@ -375,7 +376,10 @@ class RoutePermissionsTest {
                 : "%s \"%s\" { policy = \"%s\" }\n".formatted(parts[0], parts[1], parts[2]);
     }
 
-    /** Returns rules that grant everything except the given permission. */
+    /**
+     * Returns rules that withhold the given permission and any permission that could substitute for
+     * it, but grant write access to most other resources.
+     */
     private static String allBut(String need) {
         String resource = need.split("[:_]")[0];
         String named =

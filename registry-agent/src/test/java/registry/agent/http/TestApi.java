@@ -27,7 +27,10 @@ import registry.api.Node;
 import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
-/** An HTTP API on a free loopback port, backed by servers that the test controls. */
+/**
+ * An agent's HTTP API on a free loopback port. It sends its server requests to {@code FakeServers},
+ * unless the test supplies its own server client.
+ */
 final class TestApi implements AutoCloseable {
     final FakeServers servers = new FakeServers();
     final FakeMembers members = new FakeMembers();

@@ -20,7 +20,7 @@ import registry.rpc.acl.ResolvedToken;
  * secrets.
  */
 class TokenCacheTest {
-    /** The secrets for which the agent holds a blocking query. */
+    /** The token secrets for which the agent has a blocking query in progress. */
     private final Set<String> watched = ConcurrentHashMap.newKeySet();
 
     private ApiResponse grant(ServerRequest request) throws InterruptedException {

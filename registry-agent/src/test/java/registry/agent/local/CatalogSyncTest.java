@@ -133,15 +133,15 @@ class CatalogSyncTest {
         assertThat(state.checks().get("t").serviceTags()).containsExactly("other");
         assertThat(state.service("web").orElseThrow().contentHash()).isNotEqualTo(hash);
 
-        // The overridden tags also survive a restart, although the file still has the original
-        // tags.
+        // The tags adopted from the catalog survive a restart, although the configuration file
+        // still has the original tags.
         local.close();
         LocalState restarted = open(files);
         await().atMost(20, SECONDS)
                 .until(() -> restarted.services().get("web").tags().equals(List.of("other")));
         assertThat(servers.services("n1").get("web").tags()).containsExactly("other");
 
-        // An explicit re-registration replaces the overridden tags.
+        // An explicit re-registration replaces the tags adopted from the catalog.
         restarted.addService(service("web", "web", 80, List.of("new"), true), false);
         assertThat(servers.services("n1").get("web").tags()).containsExactly("new");
     }
@@ -267,8 +267,8 @@ class CatalogSyncTest {
         LocalState state = open(files(service("good", "good")));
         state.onRejections(reported::set);
         state.addService(service("bad", "Bad one"), false);
-        // The anti-entropy thread may push the service first and call the listener after
-        // addService() has returned. Therefore wait for the listener to be called.
+        // Wait for the listener, because the anti-entropy thread may push the service first and
+        // call the listener only after addService() has returned.
         await().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
         servers.rejectService("");
         state.addService(service("bad", "Bad one"), false);

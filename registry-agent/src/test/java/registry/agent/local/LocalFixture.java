@@ -20,7 +20,10 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.server.storage.NodeStore;
 
-/** A {@link LocalState} with a real database and fake servers, opened and closed as in an agent. */
+/**
+ * A test fixture that opens and closes a {@link LocalState} as an agent does, using a real database
+ * and fake servers.
+ */
 final class LocalFixture implements AutoCloseable {
     static final Definitions NO_DEFINITIONS = new Definitions(List.of(), List.of(), List.of());
 

@@ -11,7 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tests of log taps, which receive log lines at a level that is independent of the configuration.
+ * Tests log taps. A tap receives the agent's log lines at its own log level, regardless of the
+ * configured level.
  */
 class LogTapTest {
     private static final Logger AGENT = LoggerFactory.getLogger("registry.agent.http.Thing");

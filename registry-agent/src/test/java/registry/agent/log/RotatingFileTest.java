@@ -98,7 +98,9 @@ class RotatingFileTest {
         }
     }
 
-    /** Simulates logrotate. */
+    /**
+     * Simulates logrotate, which renames the log file and then signals the process to reopen it.
+     */
     @Test
     void writesToRenamedFileUntilReopened() throws IOException {
         var config = new LogFile(directory.resolve("a.log").toString(), 0, DAY, 0);

@@ -31,7 +31,10 @@ import registry.server.session.SessionEndpoint;
 class MetricsTest {
     private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, "id");
 
-    /** The clock, starting at 2026-11-22 12:00:40 UTC as in the recorded Consul responses. */
+    /**
+     * The simulated time in epoch milliseconds. It starts at 2026-11-22 12:00:40 UTC to match the
+     * recorded Consul responses.
+     */
     private final AtomicLong millis = new AtomicLong(1_795_348_840_000L);
 
     private Metrics metrics(Telemetry telemetry) {

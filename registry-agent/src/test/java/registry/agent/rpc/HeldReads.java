@@ -11,7 +11,9 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/** Blocking queries that wait in a fake server until the test completes them. */
+/**
+ * A test helper that keeps blocking queries pending in a fake server until the test completes them.
+ */
 final class HeldReads {
     private final List<CompletableFuture<ApiResponse>> pending = new CopyOnWriteArrayList<>();
     private final AtomicInteger interrupted = new AtomicInteger();

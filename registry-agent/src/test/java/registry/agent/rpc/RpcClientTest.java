@@ -238,8 +238,9 @@ class RpcClientTest {
         s1.leader = s2.address;
         s2.leader = s2.address;
         RpcClient client = client();
-        // The client may learn the leader's address from the follower before it has heard from the
-        // leader. Only the leader lists s2 as a peer, so wait for that list as well.
+        // The client may learn the leader's address from the follower (s1) before it has heard
+        // from the leader (s2). Each fake server omits the other from its peer list, so a peer
+        // list that contains s2 proves that s2 has responded.
         await().until(() ->
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
         Future<ApiResponse> response = HeldReads.startRead(client, query(0));

@@ -60,7 +60,10 @@ class WanDirectoryTest {
         }
     }
 
-    /** A fake leader that responds to reads with the name of its datacenter. */
+    /**
+     * A fake leader of one datacenter. It responds to non-blocking reads with the name of its
+     * datacenter, keeps blocking queries pending, and records the request IDs of writes.
+     */
     private final class Site implements ServerClient, AutoCloseable {
         final String datacenter;
         final List<RequestId> writes = new CopyOnWriteArrayList<>();

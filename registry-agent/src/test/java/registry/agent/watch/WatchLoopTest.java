@@ -114,8 +114,8 @@ class WatchLoopTest {
                 .startsWith("/v1/catalog/services", "/v1/catalog/services?index=3");
     }
 
-    // The test uses negative indexes because the index of the event list is an unsigned 64-bit
-    // value.
+    // The index of the event list is an unsigned 64-bit value. The negative numbers in this test
+    // stand for indexes above Long.MAX_VALUE.
     @Test
     void handlesEachNewEventOnceAndSkipsPastEvents() throws InterruptedException {
         agent.set(-3, 200, "[{\"ID\":\"a\"}]");

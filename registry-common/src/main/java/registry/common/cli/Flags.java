@@ -194,7 +194,8 @@ public final class Flags {
     }
 
     /**
-     * Returns the value of a flag in Go's duration syntax.
+     * Parses the value of a flag as a Go duration, such as {@code 1m30s}. Uses {@code defaultValue}
+     * if the flag is not set.
      *
      * @throws UsageException if the value is invalid or negative
      */
@@ -213,9 +214,9 @@ public final class Flags {
     }
 
     /**
-     * Returns the value of an integer flag.
+     * Returns the value of an integer flag, or {@code defaultValue} if the flag is not set.
      *
-     * @throws UsageException if the value is not an integer or is less than {@code min}
+     * @throws UsageException if the value is not an integer from {@code min} to 999,999,999
      */
     public int number(String name, int min, int defaultValue) {
         String text = get(name, Integer.toString(defaultValue));

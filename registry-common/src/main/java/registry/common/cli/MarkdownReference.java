@@ -60,7 +60,10 @@ public record MarkdownReference(String program, CommandSpecs commands) {
         return table.toString();
     }
 
-    /** Escapes the characters of a plain help text that Markdown would interpret. */
+    /**
+     * Escapes a plain help text so that Markdown does not read it as HTML, a link, a table cell
+     * boundary, asterisk emphasis or strikethrough.
+     */
     private static String escape(String text) {
         return text.replaceAll("[\\\\<*|~\\[]", "\\\\$0");
     }

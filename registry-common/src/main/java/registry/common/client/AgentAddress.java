@@ -47,7 +47,8 @@ record AgentAddress(URI uri, ClientTls tls) {
             // connection while they are loaded.
             tls.load();
         }
-        // URI reports neither host nor port if the host name contains an underscore.
+        // Parse the address with GoUrl, because java.net.URI reports neither host nor port if the
+        // host name contains an underscore.
         GoUrl url = GoUrl.parse(uri.toString());
         var socket = new Socket(Proxy.NO_PROXY);
         try {

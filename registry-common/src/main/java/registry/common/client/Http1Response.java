@@ -132,7 +132,10 @@ public final class Http1Response {
     private final class Body extends InputStream {
         private final boolean chunked;
 
-        /** The bytes that remain in the body or in the current chunk. */
+        /**
+         * The number of unread bytes in the body or in the current chunk, or {@code UNTIL_CLOSED}
+         * if the body ends when the connection closes.
+         */
         private long remaining;
 
         private boolean started;

@@ -178,8 +178,8 @@ public final class RegistryClient implements AutoCloseable {
             throws IOException, InterruptedException {
         var request = new Request(method, pathAndQuery, body);
         long deadline = System.nanoTime() + timeout.toNanos();
-        // When a connection fails, the agent may already have applied a write, and the sink may
-        // already have received part of the response.
+        // Retry only plain GET requests. When a connection fails, the agent may already have
+        // applied a write, or the sink may already have received part of the response.
         boolean isRetryable = method.equals("GET") && body.length == 0 && sink == null;
         try {
             Socket pooled =
@@ -191,7 +191,8 @@ public final class RegistryClient implements AutoCloseable {
                 } catch (SocketTimeoutException e) {
                     throw e;
                 } catch (IOException e) {
-                    // The agent may have closed the idle connection.
+                    // The agent may have closed the idle connection, so retry on a new one if that
+                    // is safe.
                     if (!isRetryable) {
                         throw e;
                     }

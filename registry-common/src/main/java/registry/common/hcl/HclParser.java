@@ -313,7 +313,8 @@ public final class HclParser {
 
     /**
      * Parses a heredoc such as {@code <<END}. With {@code <<-END}, the indentation of the end
-     * marker is removed from each line.
+     * marker is removed from each line, provided that every non-empty line starts with that
+     * indentation.
      */
     private String heredoc() throws SyntaxException {
         int start = position;

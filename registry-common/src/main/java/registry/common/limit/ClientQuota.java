@@ -20,10 +20,13 @@ public final class ClientQuota {
     private static final int HALF_OF_CPUS =
             Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
-    /** The estimated memory of a blocking query on a server: its request and its thread. */
+    /**
+     * The estimated memory usage of one blocking query on a server, including its request and its
+     * thread.
+     */
     private static final int BLOCKING_QUERY_BYTES = 4 << 10;
 
-    /** The estimated memory of a blocking HTTP request, including its connection. */
+    /** The estimated memory usage of one blocking HTTP request, including its connection. */
     private static final int BLOCKING_REQUEST_BYTES = 12 << 10;
 
     /**

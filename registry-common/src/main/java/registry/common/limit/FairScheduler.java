@@ -66,9 +66,10 @@ public final class FairScheduler {
      * Creates a scheduler.
      *
      * @param carriers the number of carrier threads of the virtual thread scheduler
-     * @param maxPauseNanos the longest time for which a client stays paused. After this time, its
-     *     next batch starts even if the previous batch is still running. A thread that is stuck in
-     *     file I/O appears runnable, so without this limit it could keep its client paused forever.
+     * @param maxPauseNanos the maximum time that a paused client waits for its next batch. After
+     *     this time, the next batch starts even if the previous batch is still running. A thread
+     *     that is stuck in file I/O appears runnable, so without this limit it could keep its
+     *     client paused forever.
      */
     FairScheduler(int carriers, long maxPauseNanos) {
         this.carriers = carriers;
@@ -76,7 +77,8 @@ public final class FairScheduler {
     }
 
     /**
-     * Runs a task when it is the client's turn. Does not block.
+     * Starts a task on a new virtual thread, or queues the task if the client is paused. Does not
+     * block.
      *
      * @param client identifies the client; see {@link ClientKey#key}
      * @param threads an executor that runs each task on a new virtual thread. If the executor has
@@ -232,7 +234,9 @@ public final class FairScheduler {
         private final Executor threads;
         private final Runnable work;
 
-        /** Null until a carrier has picked up the task. */
+        /**
+         * The virtual thread that runs the task, or null if the task has not started running yet.
+         */
         private volatile @Nullable Thread thread;
 
         private volatile boolean dropped;

@@ -11,10 +11,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A URL that is parsed with the rules of Go's {@code net/url} package and formatted for requests in
- * the same way as by Go's HTTP client. Go accepts URLs that {@link URI} rejects or misreads, such
- * as {@code http://[127.0.0.1]/} and {@code http://:8500/}. It also allows any printable character
- * in the path and query.
+ * A URL that is parsed as Go's {@code net/url} package parses it, and written in requests as Go's
+ * HTTP client writes it. Go accepts URLs that {@link URI} rejects or misreads, such as {@code
+ * http://[127.0.0.1]/} and {@code http://:8500/}. Go also allows any printable character in the
+ * path and query.
  *
  * @param scheme the scheme in lower case, or an empty string for a relative reference
  * @param userInfo the user information as it was written, or null

@@ -9,7 +9,10 @@ import registry.common.os.TextFiles;
 
 /** A host and port that were written as {@code host:port} or {@code [v6]:port}. */
 public record HostPort(String host, int port) {
-    /** Fallback entries for hosts that have no {@code /etc/services}. */
+    /**
+     * Well-known services that are resolved even if {@code /etc/services} is missing or does not
+     * list them.
+     */
     private static final List<String> BUILT_IN_SERVICES =
             List.of(
                     "http 80/tcp",

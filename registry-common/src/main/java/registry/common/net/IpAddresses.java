@@ -67,7 +67,10 @@ public final class IpAddresses {
         return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;
     }
 
-    /** Parses the output of {@link #withPort}. */
+    /**
+     * Parses a {@code host:port} string in the format of {@link #withPort}. If the host is a name,
+     * it is resolved, which may block.
+     */
     public static InetSocketAddress socketAddress(String text) {
         int colon = text.lastIndexOf(':');
         return new InetSocketAddress(

@@ -46,7 +46,8 @@ public final class AsyncLogStream extends OutputStream {
      * Creates a stream.
      *
      * @param out the destination, which only the writer thread uses
-     * @param onDropped receives the number of dropped writes after the queue has drained; may log
+     * @param onDropped a callback that receives the number of dropped writes after the queue has
+     *     drained. The callback may write to the log.
      */
     public AsyncLogStream(OutputStream out, LongConsumer onDropped) {
         this.out = out;

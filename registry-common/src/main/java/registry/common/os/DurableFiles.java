@@ -20,7 +20,11 @@ import java.util.Comparator;
 import java.util.Objects;
 import java.util.Set;
 
-/** File operations that are atomic and durable (fsync) across crashes and power failures. */
+/**
+ * File utilities. They create directories and atomically replace files, using fsync so that the
+ * changes survive a crash or a power failure. The class also has helpers that open files, delete
+ * directory trees and format I/O errors.
+ */
 public final class DurableFiles {
     private DurableFiles() {}
 

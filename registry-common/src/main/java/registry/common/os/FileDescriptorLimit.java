@@ -30,7 +30,10 @@ public final class FileDescriptorLimit {
         return Math.max(16, limit() - RESERVED) / 16 * sixteenths;
     }
 
-    /** Returns the soft limit on open files. See proc_pid_limits(5). */
+    /**
+     * Returns the soft limit on open files, or {@code Integer.MAX_VALUE} if the limit is unknown.
+     * See proc_pid_limits(5).
+     */
     private static int limit() {
         try {
             Matcher limit = LIMIT.matcher(Files.readString(Path.of("/proc/self/limits")));

@@ -5,7 +5,10 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemoryLayout;
 import java.lang.invoke.MethodHandle;
 
-/** Looks up functions of the C library. The launcher enables native access. */
+/**
+ * Looks up functions of the C library. This requires native access, which the launcher script
+ * enables for the JVM.
+ */
 public final class Libc {
     private Libc() {}
 

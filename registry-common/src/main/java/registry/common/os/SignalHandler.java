@@ -26,10 +26,11 @@ public final class SignalHandler {
     private static final Set<String> LEFT_IGNORED = Set.of("HUP", "INT", "TERM");
 
     /**
-     * An otherwise unused signal that is ignored by default. It is used to enable a signal in
-     * {@link #LEFT_IGNORED}. This class temporarily installs the handler for the spare signal,
-     * which makes the JVM register it with the kernel. The class then copies that registration to
-     * the ignored signal with {@code sigaction}.
+     * A spare signal that the process does not otherwise use and that is ignored by default.
+     *
+     * <p>This class needs it to handle a signal in {@link #LEFT_IGNORED}. The handler is
+     * temporarily installed for the spare signal, so that the JVM registers the handler with the
+     * kernel. That registration is then copied to the ignored signal with {@code sigaction}.
      */
     private static final String SPARE = "URG";
 

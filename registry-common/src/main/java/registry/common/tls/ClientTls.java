@@ -30,7 +30,7 @@ import registry.common.net.GoUrl;
  * ones stay in use.
  */
 public final class ClientTls {
-    /** Trusts the system's CAs and has no client certificate. */
+    /** The default configuration, which trusts the system's CAs and has no client certificate. */
     public static final ClientTls DEFAULT =
             new ClientTls(
                     TlsFiles.NONE,
@@ -156,9 +156,11 @@ public final class ClientTls {
     }
 
     /**
-     * Adds the likely cause and a remedy to a failure that may be related to TLS. A rejected client
-     * certificate is hard to recognize: depending on timing, the client sees an alert or a closed
-     * connection, either during or after the handshake.
+     * Returns an exception that describes the likely TLS-related cause of a failure and how to fix
+     * it. Returns {@code failure} itself if no such cause is likely.
+     *
+     * <p>A rejected client certificate is hard to recognize: depending on timing, the client sees
+     * an alert or a closed connection, either during or after the handshake.
      */
     public IOException explain(IOException failure, URI agent) {
         String diagnosis = diagnose(failure, agent);

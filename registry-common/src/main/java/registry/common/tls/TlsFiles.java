@@ -43,7 +43,10 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
                     "/etc/pki/tls/certs/ca-bundle.crt",
                     "/etc/ssl/ca-bundle.pem");
 
-    /** The key store exists only in memory and needs no password. */
+    /**
+     * An empty key store password. No password is needed because the key store exists only in
+     * memory.
+     */
     private static final char[] NO_PASSWORD = {};
 
     public enum Trust {

@@ -10,10 +10,10 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * Verifies servers whose host name contains an underscore. The JDK rejects such names regardless of
- * the certificate, whereas Go accepts them. This class checks such a name only for {@code
- * SSLSocket} connections. All other verification, including chain validation, is delegated to the
- * JDK.
+ * A trust manager that can verify servers whose host name contains an underscore. The JDK rejects
+ * such names regardless of the certificate, whereas Go accepts them. For {@code SSLSocket}
+ * connections, this class matches such a name against the certificate itself. All other
+ * verification, including chain validation, is delegated to the JDK.
  */
 final class UnderscoreTrustManager extends X509ExtendedTrustManager {
     /** The type of a dNSName among the subject alternative names (RFC 5280, section 4.2.1.6). */

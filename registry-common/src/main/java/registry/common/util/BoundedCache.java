@@ -7,8 +7,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cache that is bounded in bytes and evicts the least recently used entries. Use it wherever a
- * client can choose the keys. Thread-safe.
+ * An LRU cache whose total size is limited in bytes. Use it wherever a client can choose the keys,
+ * so that the client cannot exhaust the heap. This class is thread-safe.
  */
 public final class BoundedCache<K, V> {
     /** The estimated memory overhead of an entry, excluding its key and value. */

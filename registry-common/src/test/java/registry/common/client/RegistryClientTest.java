@@ -94,8 +94,9 @@ final class RegistryClientTest {
     }
 
     /**
-     * Fills the connection pool, and then sends a request whose response is truncated. A retry
-     * would get a complete response.
+     * Asserts that the request fails and is not retried when its response is truncated. An initial
+     * GET puts a connection in the pool, so that the request is sent on a reused connection. A
+     * retry would get a complete response.
      */
     private static void assertNotRetried(ThrowingConsumer<RegistryClient> request)
             throws Exception {

@@ -48,7 +48,7 @@ class GoUrlTest {
                 .hasMessage("parse \"" + text + "\": " + expectedError);
     }
 
-    /** Covers the examples of RFC 3986, section 5.4, that can occur in HTTP redirects. */
+    /** Most of these cases are examples from RFC 3986, section 5.4. */
     @ParameterizedTest
     @CsvSource(
             delimiter = ' ',

@@ -69,8 +69,8 @@ class HeapMonitorTest {
 
     @Test
     void suggestedSettingIncludesYoungGeneration() {
-        // An old generation of 488 MB needs a 512 MB heap, because the young generation takes 24
-        // MB.
+        // A 512 MB heap has a 488 MB old generation, because the young generation takes 24 MB. The
+        // suggested setting is rounded up to the next multiple of 64 MB.
         assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
         assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");
     }

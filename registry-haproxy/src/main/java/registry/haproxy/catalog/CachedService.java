@@ -46,9 +46,9 @@ final class CachedService {
     /**
      * How long the last instances of a service are still served after they are deregistered.
      *
-     * <p>A mass deregistration usually spans several responses. When the service becomes empty, the
-     * instances that disappeared during the preceding period of this length therefore also count as
-     * its last instances.
+     * <p>The same duration determines which instances count as the last ones. A mass deregistration
+     * usually spans several responses, so all instances that disappeared within this duration
+     * before the service became empty are included.
      */
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -202,16 +202,18 @@ final class CachedService {
     }
 
     /**
-     * Returns the last known instances. Unlike {@code instances}, this method also returns draining
-     * instances whose drain time has passed.
+     * Returns the last known instances. Unlike {@code instances}, this method does not apply the
+     * drain time, the {@code on_empty} time or the deregistration grace period.
      */
     List<DesiredServer> lastGood() {
         return lastGood;
     }
 
     /**
-     * Returns the instances to serve, without those whose drain time has passed. Returns an empty
-     * optional if the instances are not known yet.
+     * Returns the instances to serve, excluding those whose drain time has passed. The list is
+     * empty if the service has had no healthy or draining instance for its {@code on_empty} time,
+     * or if the deregistration grace period has passed. Returns an empty optional if the instances
+     * are not known yet.
      */
     Optional<List<DesiredServer>> instances(ServiceConfig service, Instant now) {
         if (!isKnown()) {

@@ -16,8 +16,9 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * The blocking queries for all services, each on its own virtual thread. Responses are applied to
- * {@link DesiredState}, and a callback reports the services that changed. Thread-safe.
+ * Runs the blocking query of each service on its own virtual thread. Responses are applied to
+ * {@link DesiredState}, and a callback reports the services that changed. This class is
+ * thread-safe.
  */
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;

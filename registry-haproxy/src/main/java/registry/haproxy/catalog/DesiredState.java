@@ -176,7 +176,10 @@ public final class DesiredState {
         return entryFor(service).expired(service, clock.instant());
     }
 
-    /** Returns whether the last response of the registry reported the instance as critical. */
+    /**
+     * Returns whether the registry's last response reported the instance as critical. Maintenance
+     * checks do not count. The result is always false for a {@code single_writer} service.
+     */
     public synchronized boolean isCritical(ServiceConfig service, Endpoint endpoint) {
         return entryFor(service).isCritical(endpoint);
     }
@@ -194,7 +197,10 @@ public final class DesiredState {
         return entryFor(service).isKnown();
     }
 
-    /** Returns whether a query for the service has succeeded or failed since startup. */
+    /**
+     * Returns whether at least one query for the service has completed since startup, successfully
+     * or not.
+     */
     public synchronized boolean wasQueried(ServiceConfig service) {
         return entryFor(service).wasQueried();
     }

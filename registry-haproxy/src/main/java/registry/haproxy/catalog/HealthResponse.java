@@ -73,9 +73,10 @@ public record HealthResponse(
     }
 
     /**
-     * Returns the address of an entry.
+     * Validates an entry's service ID, node name and address, and returns the address.
      *
-     * @throws IllegalArgumentException with the reason, if the registration cannot be used
+     * @throws IllegalArgumentException if the registration cannot be used. The message gives the
+     *     reason.
      */
     private static InstanceAddress validate(JsonNode entry, ServiceConfig service) {
         validateName(entry.path("Service").path("ID").asText());
@@ -92,8 +93,8 @@ public record HealthResponse(
     }
 
     /**
-     * Sorts the entries of a health response into instances to serve, failing instances, unselected
-     * instances and skipped instances.
+     * Classifies the entries of a health response as instances to serve, failing instances,
+     * unselected instances or skipped instances.
      *
      * @param resolved the IP address of each host name that has been resolved
      */
@@ -191,8 +192,8 @@ public record HealthResponse(
     }
 
     /**
-     * Returns a copy of this response in which {@link #unselected} also contains the addresses from
-     * {@code all}. Only the addresses of skipped instances are left out.
+     * Returns a copy of this response in which {@link #unselected} also contains the address of
+     * every instance in {@code all}, except for the instances that {@code all} lists as skipped.
      *
      * @param all the response to the same query without the service's selectors
      */

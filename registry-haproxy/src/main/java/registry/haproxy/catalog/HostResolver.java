@@ -151,7 +151,10 @@ final class HostResolver implements AutoCloseable {
         return true;
     }
 
-    /** Returns the addresses without IPv6 scopes, which HAProxy does not accept. */
+    /**
+     * Resolves a host name and returns all of its addresses. IPv6 scope IDs are removed, because
+     * HAProxy does not accept them.
+     */
     private static List<InetAddress> lookUp(String name) throws UnknownHostException {
         List<InetAddress> found = new ArrayList<>();
         for (InetAddress address : InetAddress.getAllByName(name)) {

@@ -60,8 +60,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     /**
      * The parsed form of the previous response. If the next response has the same index and body
-     * hash, this result is reused instead of parsing the body again. Responses without a healthy or
-     * draining instance are not cached.
+     * hash, this result is reused instead of parsing the body again. A response is not cached if it
+     * has no healthy or draining instance, or if the service allows host names.
      */
     private record Parsed(long index, int bodyHash, HealthResponse health) {}
 
@@ -75,9 +75,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /**
      * The entries of a health response.
      *
-     * @param unfiltered the entries that the same query returns without the service's selectors.
-     *     This list is normally empty. The second query is sent only if {@code entries} contains no
-     *     healthy, draining or failing instance.
+     * @param unfiltered the entries returned by a second query that omits the service's selectors.
+     *     That query is sent only if {@code entries} contains no healthy, draining or failing
+     *     instance, so this list is normally empty.
      */
     private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
 
@@ -86,8 +86,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      *
      * @param agents the agents to query, of which there must be at least one. The watch starts with
      *     the first agent and switches to the next one after a failure.
-     * @param wait the {@code wait} parameter of blocking queries. The client's timeout is longer by
-     *     1/16, to allow for the server's jitter, plus one second.
+     * @param wait the {@code wait} parameter of blocking queries. A blocking query times out after
+     *     {@code wait + wait / 16} plus one second, because the server adds up to {@code wait / 16}
+     *     of jitter.
      * @param onChange called with the key of each service whose instances have changed
      */
     ServiceWatch(
@@ -128,7 +129,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Queries the agents in order until one responds.
+     * Queries the agents in order until one returns a usable response, and applies that response to
+     * the desired state.
      *
      * @throws IOException if all agents fail
      */

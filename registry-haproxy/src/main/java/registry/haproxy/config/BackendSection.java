@@ -22,7 +22,10 @@ public record BackendSection(List<String> inherited, List<String> declared) {
             Pattern.compile(
                     "(option (httpchk|smtpchk|ssl-hello-chk|(?!log-)\\S+-check)|(http|tcp)-check)( .*)?");
 
-    /** Parses the text of one section, as returned by {@link ConfigTemplate#settings}. */
+    /**
+     * Parses the text that {@link ConfigTemplate#settings} returns for a section. Lines before the
+     * {@code backend} or {@code listen} header are treated as inherited from {@code defaults}.
+     */
     public static BackendSection of(String settings) {
         List<String> lines = settings.lines().map(BackendSection::normalize).toList();
         int start = 0;
@@ -52,8 +55,8 @@ public record BackendSection(List<String> inherited, List<String> declared) {
     }
 
     /**
-     * Returns the last line that starts with the given words. This is the line that takes effect in
-     * HAProxy.
+     * Returns the last line that starts with the given words. For a single-valued directive such as
+     * {@code mode}, this is the line that takes effect in HAProxy.
      */
     public Optional<String> last(String words) {
         return lines(words).reduce((_, later) -> later);

@@ -46,8 +46,8 @@ public final class ConfigReader {
                     .build();
 
     /**
-     * How long the last known instances are kept for each {@code on_empty} keyword. One hundred
-     * years means indefinitely.
+     * Maps each {@code on_empty} keyword to the time for which the last known instances are kept.
+     * The value for {@code keep} is 100 years, which in practice means indefinitely.
      */
     private static final Map<String, String> ON_EMPTY = Map.of("keep", "876000h", "drop", "0s");
 
@@ -102,7 +102,11 @@ public final class ConfigReader {
         }
     }
 
-    /** Fills in the defaults that depend on other keys. */
+    /**
+     * Prepares the validated document for conversion to {@code ControllerConfig}. Fills in the
+     * defaults that depend on other keys, reads the template, converts the frontends and services
+     * from mappings to lists, and adds the generated standby services.
+     */
     private void deriveDefaults(ObjectNode root) {
         var haproxy = (ObjectNode) root.get("haproxy");
         haproxy.putIfAbsent(

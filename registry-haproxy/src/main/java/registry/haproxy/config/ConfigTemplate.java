@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * A user-written {@code haproxy.cfg} into which the controller inserts generated lines. A line that
  * contains only {@code @global}, {@code @defaults}, {@code @frontends}, {@code @backend KEY} or
- * {@code @servers KEY} is a directive and is replaced by generated lines. If there is no
- * {@code @global} directive, one is added at the end of the last global section. If there is no
- * global section either, one is added at the top.
+ * {@code @servers KEY} is a directive and is replaced by generated lines. If the file has no
+ * {@code @global} directive, the directive is added at the end of the last global section. If the
+ * file has no global section either, a global section with the directive is added at the top.
  *
- * @param text the template, without unknown directives or control characters other than tabs and
- *     newlines
+ * @param text the text of the template. It contains no unknown directives, and no control
+ *     characters other than tabs and newlines.
  */
 public record ConfigTemplate(String text) {
     private static final Pattern DIRECTIVE =
@@ -182,9 +182,11 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns this template with each section edited.
+     * Returns a copy of this template in which {@code editor} has been applied to each section. Any
+     * lines before the first section header are passed to the editor as a separate list.
      *
-     * @param editor changes the lines of a section in place; the first line is its header
+     * @param editor modifies the lines of one section in place. The first line of a section is its
+     *     header.
      */
     public ConfigTemplate withSections(Consumer<List<String>> editor) {
         List<String> all = new ArrayList<>();

@@ -49,7 +49,7 @@ public record ControllerConfig(
                         .toList();
     }
 
-    /** Returns a copy with a different data directory and different services. */
+    /** Returns a copy with the given data directory, services and unpublished services. */
     public ControllerConfig with(
             Path newDataDir, List<ServiceConfig> newServices, List<String> newUnpublished) {
         return new ControllerConfig(

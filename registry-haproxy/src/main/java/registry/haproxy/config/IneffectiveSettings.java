@@ -154,9 +154,10 @@ final class IneffectiveSettings {
     }
 
     /**
-     * Checks the backend settings of a service or a publish rule.
+     * Reports the backend settings of a service or a publish rule that have no effect or that
+     * conflict with {@code single_writer}.
      *
-     * @param key the key of the service, or empty for a {@code publish} rule
+     * @param key the key of the service, or an empty string for a {@code publish} rule
      */
     private void checkBackend(Section service, String key) {
         String lines = templateSections.getOrDefault(key, "");
@@ -287,7 +288,9 @@ final class IneffectiveSettings {
         }
     }
 
-    /** Reports each of the given keys that is set in the section as having no effect. */
+    /**
+     * Records a "has no effect" error for each of the given keys that is present in the section.
+     */
     private void reject(Section section, String reason, String... keys) {
         for (String key : keys) {
             if (section.has(key)) {

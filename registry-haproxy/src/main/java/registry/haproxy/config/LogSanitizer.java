@@ -1,6 +1,9 @@
 package registry.haproxy.config;
 
-/** Escaping of untrusted text for log messages and terminal output. */
+/**
+ * Escapes and truncates untrusted text so that it is safe to include in log messages and terminal
+ * output.
+ */
 public final class LogSanitizer {
     private static final int MAX_LENGTH = 80;
 

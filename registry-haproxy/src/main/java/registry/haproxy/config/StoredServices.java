@@ -12,7 +12,10 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 public final class StoredServices {
     private StoredServices() {}
 
-    /** Reads a file that {@link #write} has written; returns an empty list if it does not exist. */
+    /**
+     * Reads the services from a file that was written by {@link #write}. Returns an empty list if
+     * the file does not exist.
+     */
     public static List<ServiceConfig> read(Path file) throws IOException {
         return Files.exists(file)
                 ? List.of(ConfigReader.MAPPER.readValue(file.toFile(), ServiceConfig[].class))

@@ -200,7 +200,10 @@ public final class ConfigRenderer {
                 || !lastDirective(service, "http-reuse").equals("http-reuse never");
     }
 
-    /** Returns whether a server that is added at run time would lack its dynamic cookie. */
+    /**
+     * Returns whether the backend uses {@code cookie ... dynamic} and HAProxy is older than 3.2. In
+     * that case, HAProxy does not generate a cookie value for a server that is added at run time.
+     */
     boolean omitsDynamicCookie(ServiceConfig service) {
         return !isAtLeast("3.2") && lastDirective(service, "cookie").matches(".* dynamic( .*)?");
     }
@@ -259,7 +262,9 @@ public final class ConfigRenderer {
     private String options(ServiceConfig service) {
         String text = settings.getOrDefault(service.key(), "") + service.serverOptions();
         String weight = text.contains("agent-check") ? " weight " + AGENT_WEIGHT : "";
-        // By default, the hash key is the server ID, which differs between HAProxy instances.
+        // By default, consistent hashing uses the server ID as the key, and that ID differs
+        // between HAProxy instances. Use the address and port instead, so that all HAProxy
+        // instances choose the same server.
         boolean hasKey = text.contains("hash-type consistent") && isAtLeast("3.0");
         return weight
                 + (hasKey ? " hash-key addr-port" : "")
@@ -297,7 +302,9 @@ public final class ConfigRenderer {
                         http-request return status 404 content-type text/plain string "no route\\n"
                     """);
         }
-        // Skip the local peer in a chroot, where the old worker could not reach the peer's socket.
+        // The local peer lets an old worker pass its stick tables to the new worker during a
+        // reload. Do not add the peer if HAProxy runs in a chroot, because the old worker could
+        // not reach the peer's socket.
         return global("chroot .*").isPresent()
                 ? out.toString()
                 : StickTables.addLocalPeer(

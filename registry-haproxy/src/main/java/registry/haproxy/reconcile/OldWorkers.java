@@ -154,7 +154,10 @@ final class OldWorkers {
                         && UnresponsiveServers.isUnresponsive(renderer, desired, service, slot);
     }
 
-    /** Starts tracking the servers of configured services, and returns them by address. */
+    /**
+     * Starts tracking the servers that belong to configured services. Returns the used slots of all
+     * given backends, keyed by backend and address.
+     */
     private Map<Server, Slot> track(ConfigRenderer renderer, Map<String, List<Slot>> backends) {
         Map<Server, Slot> found = new HashMap<>();
         backends.forEach((backend, slots) -> {
@@ -173,15 +176,17 @@ final class OldWorkers {
         return found;
     }
 
-    /** Returns the servers of a worker; empty if the worker has exited in the meantime. */
+    /**
+     * Returns the servers of a worker by backend, or an empty map if the worker has already exited.
+     */
     private static Map<String, List<Slot>> servers(Session worker) throws IOException {
         String reply = worker.send("show servers state");
         return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
     }
 
     /**
-     * Closes the connections in every old worker. If one fails to respond, the others are still
-     * processed before the exception is thrown.
+     * Closes the connections to the servers in {@code due} in every old worker. If a worker fails
+     * to respond, the remaining workers are still processed before the exception is thrown.
      */
     private static void closeInAll(MasterCli master, long worker, Set<Server> due)
             throws IOException {

@@ -156,7 +156,7 @@ public final class PublishedServices implements Runnable {
 
     /**
      * Runs one blocking query and returns whether it succeeded. After a failure, the next call uses
-     * the next agent.
+     * the next agent. If there are no publish rules, returns true without sending a query.
      */
     private boolean poll() throws InterruptedException {
         if (baseConfig.publish().isEmpty()) {
@@ -188,8 +188,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Sorts the services by creation index if there are more than the limit, so that new services
-     * cannot displace existing ones.
+     * Reorders the services if there are more than {@code MAX_SERVICES}, so that new services
+     * cannot displace existing ones. Services that are not listed yet and match a publish rule are
+     * moved to the end, in order of their creation index.
      */
     private JsonNode oldestFirst(RegistryClient client, JsonNode services)
             throws IOException, InterruptedException {
@@ -232,7 +233,10 @@ public final class PublishedServices implements Runnable {
         return list.valueStream().map(JsonNode::asText).collect(Collectors.toSet());
     }
 
-    /** Applies a response from {@code /v1/catalog/services}. */
+    /**
+     * Updates the set of published services from a {@code /v1/catalog/services} response. If this
+     * changes the configuration, validates the new configuration and passes it to {@code onChange}.
+     */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void applyServiceList(JsonNode services) {
         Map<String, Set<String>> current = new LinkedHashMap<>();

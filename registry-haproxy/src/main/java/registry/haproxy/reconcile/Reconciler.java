@@ -109,8 +109,8 @@ public final class Reconciler implements Runnable {
     private final BackgroundTask saveReport;
 
     /**
-     * The rate limiter for logging changes, because a flapping instance would produce thousands of
-     * lines.
+     * The rate limiter for log messages about applied changes. Without it, a flapping instance
+     * would produce thousands of lines.
      */
     private final LogRateLimiter changeLog = new LogRateLimiter(Duration.ofSeconds(10));
 
@@ -134,7 +134,8 @@ public final class Reconciler implements Runnable {
     private long desiredVersion;
 
     /**
-     * The configuration version that HAProxy is running; 0 if it is not running a generated one.
+     * The configuration version that HAProxy is running, or 0 if HAProxy is not running a
+     * configuration that the controller generated.
      */
     private long loadedVersion;
 
@@ -206,7 +207,11 @@ public final class Reconciler implements Runnable {
         }
     }
 
-    /** Waits for the background writes. Call this after {@link #run} has returned. */
+    /**
+     * Waits for the pending background writes of HAProxy's files, the cached instances and the
+     * status report. Each of the three tasks is interrupted if it does not finish within four
+     * seconds. Call this after {@link #run} has returned.
+     */
     public void finishWrites() throws InterruptedException {
         configUpdater.finish();
         saveInstances.finish();
@@ -457,7 +462,11 @@ public final class Reconciler implements Runnable {
         return true;
     }
 
-    /** Returns whether the worker has changed, in which case all its servers must be compared. */
+    /**
+     * Returns whether the worker's PID has changed since the last pass. If it has, this method
+     * records the new PID and the worker's HAProxy version, and the caller must compare all of the
+     * worker's servers with the desired state.
+     */
     private boolean detectNewWorker(Session session) throws IOException {
         long pid = session.info("Pid");
         if (pid == workerPid) {

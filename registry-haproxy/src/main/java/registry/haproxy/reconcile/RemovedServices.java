@@ -32,15 +32,15 @@ import registry.haproxy.runtime.MasterCli;
 
 /**
  * Keeps the backend of a removed or renamed service until it has drained. The backend is still
- * needed after the reload, because old workers have connections to the service's instances. An old
- * worker also forwards one more request from each of its idle clients to that backend in the
- * current worker.
+ * needed after the reload for two reasons. Old workers still have connections to the service's
+ * instances. In addition, if an idle client of an old worker sends another request, the old worker
+ * forwards it to this backend in the current worker.
  *
  * <ol>
  *   <li>A service that disappears from the configuration is added back without its frontend and
  *       routes, and is marked as {@link ServiceConfig#removed}. Its instances are still updated
- *       from the registry. Another service may have taken over all of its routes and addresses.
- *       That service receives the requests whenever the removed service has no usable instance.
+ *       from the registry. If another HTTP service has taken over all of its routes and addresses,
+ *       that service receives the requests whenever the removed service has no usable instance.
  *   <li>{@link OldWorkers} closes the removed service's connections when its {@code drain} time has
  *       passed.
  *   <li>The removed service is then dropped as soon as no old worker can have an idle client left.
@@ -114,7 +114,11 @@ public final class RemovedServices implements Runnable {
         }
     }
 
-    /** Switches to a new configuration. Runs {@code haproxy -c} if services are draining. */
+    /**
+     * Adds the backends of removed services to a new configuration, and passes the result to {@code
+     * onChange}. If any backend is added, this method blocks while {@code haproxy -c} validates the
+     * result.
+     */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     public synchronized void updateConfig(ControllerConfig next) {
         configured = next;
@@ -169,7 +173,10 @@ public final class RemovedServices implements Runnable {
         return backends;
     }
 
-    /** Returns the key of the HTTP service that now receives all requests of a removed one. */
+    /**
+     * Returns the key of the HTTP service that has taken over all addresses and routes of a removed
+     * HTTP service, or empty if there is none.
+     */
     @GuardedBy("this")
     private Optional<String> successor(ServiceConfig removed) {
         Set<String> entryPoints = entryPoints(removed);

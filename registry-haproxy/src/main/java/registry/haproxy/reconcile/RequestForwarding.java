@@ -269,9 +269,10 @@ final class RequestForwarding {
     /** Returns the directives of an internal frontend, other than its mode and address. */
     List<String> frontendLines(Frontend frontend) {
         List<String> lines = new ArrayList<>(lenientOptions);
-        // The old worker has already added the header, so it must not be added again. To prevent
-        // that, set the option with an "except" network that matches every client. The frontend's
-        // "except" network also disables the same option in the backend.
+        // The old worker has already added the headers of "option forwardfor" and "option
+        // originalto", so they must not be added again. To prevent that, set each option here with
+        // an "except" network that matches every client. The frontend's "except" network also
+        // disables the same option in the backend.
         String everyClient = frontend.isIpv6() ? "::/0" : "0.0.0.0/0";
         headerOptions.forEach(option -> lines.add(option + " except " + everyClient));
         if (frontend.waits()) {

@@ -24,9 +24,9 @@ final class Schedule {
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(3);
 
     /**
-     * The interval between checks for a change while the reconciler is idle. Any change to a server
-     * ends the idle state, including its first failed health check. Changes in the registry start a
-     * pass immediately and do not wait for this interval.
+     * The interval at which the idle reconciler polls HAProxy for changes. Any change to a server
+     * ends the idle state, even a single failed health check. Changes in the registry start a pass
+     * immediately and do not wait for this interval.
      */
     static final Duration IDLE_INTERVAL = Duration.ofSeconds(1);
 
@@ -182,10 +182,10 @@ final class Schedule {
     }
 
     /**
-     * Returns whether the reconciler should stop waiting for the registry's first responses. The
-     * wait starts at startup and again at each configuration change.
+     * Returns whether the wait for the registry's first responses has timed out. The wait begins at
+     * startup and again at each configuration change.
      *
-     * @param isKnown whether cached instances are available, in which case the wait is shorter
+     * @param isKnown whether cached instances are available, in which case the timeout is shorter
      */
     boolean hasWaitedForRegistry(boolean isKnown) {
         return isPast(

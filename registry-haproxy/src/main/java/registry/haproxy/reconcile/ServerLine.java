@@ -31,8 +31,8 @@ final class ServerLine {
      */
     static String options(ServiceConfig service) {
         String userOptions = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();
-        // If there is a backup, mark a server as down at its first connection error, so that
-        // failover does not wait for health checks.
+        // If the service has a backup server and a health check, mark a server as down at its
+        // first connection error, so that failover does not wait for the check to fail.
         boolean usesPassiveChecks =
                 service.standby() != null && service.check().type() != CheckType.NONE;
         String observe =

@@ -46,7 +46,7 @@ final class ServerStates {
     private Map<String, List<Slot>> lastKnown;
 
     /**
-     * Creates an instance from the state file of an earlier run.
+     * Restores the last known state from the state file of an earlier run.
      *
      * @param saved the contents of that file. If they are empty or malformed, no state is known
      *     initially.
@@ -114,7 +114,9 @@ final class ServerStates {
                 }
                 DesiredServer instance = server.instance().get();
                 Slot slot = known.get(instance.endpoint());
-                // Without a health check, a server that is saved as down would never come back up.
+                // Omit a server that is down and has no health check, because it would never come
+                // back up. A server with no known state needs a line only if it must start as
+                // down.
                 if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
                     appendLine(
                             out, service.key(), server, instance, slot, renderer.forbidsWarnings());

@@ -21,7 +21,10 @@ import registry.haproxy.runtime.Slot;
 public final class SlotLayout {
     private static final int MIN_SLOTS = 8;
 
-    /** The maximum number of servers in a backend. */
+    /**
+     * The maximum number of instance slots in a backend. Backup and forwarding servers do not count
+     * toward this limit.
+     */
     static final int MAX_SLOTS = 4096;
 
     private final DesiredState desired;
@@ -95,7 +98,8 @@ public final class SlotLayout {
 
     /**
      * Assigns the instances of each service to slots. An instance that is in service keeps the slot
-     * that it has in the running HAProxy, and the others get free slots.
+     * that it has in the running HAProxy, and the others get free slots. In an existing
+     * single-writer backend, the others are left unassigned.
      */
     public Map<String, List<Optional<DesiredServer>>> assign(
             List<ServiceConfig> services, Map<String, List<Slot>> actual) {

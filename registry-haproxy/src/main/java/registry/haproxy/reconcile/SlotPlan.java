@@ -56,8 +56,8 @@ public record SlotPlan(
             RuntimeApi.Session session) {
         List<SlotPlan> plans = new ArrayList<>();
         Predicate<Slot> isConnected = Statistics.isConnected(session);
-        // Deleting a server can crash HAProxy before 3.0.6, so those versions keep the server
-        // until the next reload.
+        // Deleting a server can crash HAProxy versions before 3.0.6, so on those versions the
+        // server is left in place until the next reload.
         boolean canDelete = renderer.isAtLeast("3.0.6");
         for (ServiceConfig service : renderer.config().services()) {
             List<Slot> slots = actual.get(service.key());

@@ -54,7 +54,8 @@ public final class StatusBoard {
     }
 
     /**
-     * Records a current problem, and returns whether it differs from the previous one.
+     * Records a problem as the current one, and returns whether it differs from the previous
+     * current problem.
      *
      * @param serving whether HAProxy is still serving requests
      */

@@ -19,7 +19,10 @@ import registry.common.os.TextFiles;
  * An HTTP server that exposes the latest status report as Prometheus metrics at {@code /metrics}.
  */
 public final class StatusServer implements AutoCloseable {
-    /** A line of {@code metrics.txt}, whose header describes the columns. */
+    /**
+     * A metric definition, parsed from one line of {@code metrics.txt}. The header of that file
+     * describes the columns.
+     */
     private record Metric(String name, String type, boolean perService, String help, String field) {
         static Metric parse(String line) {
             String[] columns = line.split(" ?\\| ?", -1);

@@ -6,9 +6,9 @@ import java.util.regex.Pattern;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
- * Keeps stick table entries across a reload. An old worker hands over only the tables that belong
- * to a {@code peers} section. The other tables are therefore assigned to a generated section that
- * contains only the local peer.
+ * Keeps stick table entries across a reload. An old worker passes a table to the new worker only if
+ * the table belongs to a {@code peers} section. All other tables are therefore assigned to a
+ * generated section that contains only the local peer.
  */
 final class StickTables {
     static final String PEERS = "registry-local";
@@ -19,7 +19,10 @@ final class StickTables {
     private static final Pattern PEERS_FLAGS =
             Pattern.compile("(?m)^0x\\S+ \\[.*] id=\\S+ disabled=0 flags=0x([0-9a-f]+) ");
 
-    /** PEERS_RESYNC_FINISHED in HAProxy's peers.c. */
+    /**
+     * The flags that are set when a worker has finished synchronizing its stick tables ({@code
+     * PEERS_RESYNC_FINISHED} in HAProxy's {@code peers.c}).
+     */
     private static final int RESYNC_FINISHED = 0x03;
 
     /**

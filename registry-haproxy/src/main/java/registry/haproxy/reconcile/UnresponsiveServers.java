@@ -14,8 +14,9 @@ import registry.haproxy.runtime.Statistics;
 /**
  * Detects servers that have stopped responding, and aborts their requests so that HAProxy can retry
  * them on another server. A server counts as unresponsive only if HAProxy's check has timed out and
- * the registry reports the instance as critical. A timeout alone may only mean that the instance is
- * busy. A critical instance that still responds may be finishing its requests.
+ * the registry reports the instance as critical. Neither condition is enough on its own: a check
+ * can time out because the instance is busy, and a critical instance that still responds may be
+ * finishing its requests.
  */
 final class UnresponsiveServers {
     private UnresponsiveServers() {}

@@ -59,9 +59,9 @@ final class WriterHandover {
     }
 
     /**
-     * Advances the pending handovers. Closes the connections to each affected backend in the old
-     * workers, and returns the changes that enable the new writers of the backends that had no
-     * connections left. Call this after the configuration file has been written.
+     * Advances the pending handovers. Closes the old workers' connections to each affected backend,
+     * and returns the changes that enable the new writer of each backend that had no connections
+     * left. Call this after the configuration file has been written.
      *
      * @param current a session with the worker for which the plans were computed
      * @param master the master CLI, or null if there is no master socket. If null, connections in

@@ -11,9 +11,9 @@ import java.util.Optional;
  * {@code level admin}.
  *
  * <p>The user's configuration may bind the configured socket at a lower level, as Red Hat's default
- * configuration does. Raising the level would give full control to every client that reads
- * statistics. Binding the same path a second time is unreliable, because either line may take
- * effect. The user's line is therefore left unchanged, and a second socket is added.
+ * configuration does. In that case, the user's line is left unchanged, and a second socket is added
+ * at another path. Raising the level would give full control to every client that reads statistics.
+ * Binding the same path a second time is unreliable, because either line may take effect.
  */
 public final class AdminSocket {
     private AdminSocket() {}

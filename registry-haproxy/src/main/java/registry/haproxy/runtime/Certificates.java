@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Queries about the TLS certificates that HAProxy has loaded. See section 9.3 of the HAProxy 2.6
+ * Helpers for inspecting the TLS certificates that HAProxy uses. See section 9.3 of the HAProxy 2.6
  * management guide.
  */
 public final class Certificates {

@@ -11,14 +11,17 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The rate of requests that failed or got no response in the last 10 seconds, independent of health
- * check results. The counters are described in section 9.1 of the HAProxy 2.6 management guide. Not
- * thread-safe.
+ * Tracks the requests of each backend and server that failed or got no response in the last 10
+ * seconds, independently of health check results. The counters are described in section 9.1 of the
+ * HAProxy 2.6 management guide. Not thread-safe.
  */
 public final class ErrorRateTracker {
     private static final long WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
-    /** The minimum number of failures to report. Fewer are ignored as noise. */
+    /**
+     * The number of failures that a window must contain before they are reported. Fewer failures
+     * are ignored as noise.
+     */
     private static final int MIN_FAILURES = 3;
 
     private static final String BACKEND = "BACKEND";

@@ -27,8 +27,8 @@ public final class HaproxyProcess implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyProcess.class);
 
     /**
-     * The minimum time between starts, because a start that fails immediately will probably fail
-     * again.
+     * The minimum time between two starts of HAProxy. If HAProxy exits right after starting, an
+     * immediate restart would probably fail too.
      */
     private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(1);
 
@@ -69,8 +69,8 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Starts or adopts HAProxy. Does nothing if it is running, was started less than a second ago,
-     * or this supervisor is closed.
+     * Starts or adopts HAProxy. Does nothing if HAProxy is running, if it was last started less
+     * than a second ago, or if this supervisor is closed.
      */
     public synchronized void ensureRunning() throws IOException {
         ProcessHandle running = handle;

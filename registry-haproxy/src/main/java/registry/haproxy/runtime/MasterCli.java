@@ -112,8 +112,9 @@ public record MasterCli(Session socket) {
 
     /**
      * Requests a reload, but does not verify that it happens. HAProxy 2.6 closes the connection
-     * instead of responding, later versions respond when the reload is complete, and a request can
-     * be lost. The caller must check for a new worker to confirm the reload.
+     * instead of responding, and later versions respond only when the reload is complete, so a read
+     * timeout is ignored. The request can also be lost. The caller must check for a new worker to
+     * confirm the reload.
      *
      * @throws IOException if the master is unreachable, which is normal while it re-executes itself
      */

@@ -31,9 +31,9 @@ public final class ServerStateParser {
     private final Map<String, InetAddress> addresses = new HashMap<>();
 
     /**
-     * The position in {@code reply} at which each field of the current row starts. One extra
-     * element holds the position at which a further field would start, so that the last field has
-     * an end too.
+     * The position in {@code reply} at which each field of the current row starts. A field ends one
+     * character before the next offset. The array has one extra element, so that this also holds
+     * for the last field.
      */
     private int[] offsets = {};
 
@@ -45,7 +45,11 @@ public final class ServerStateParser {
         return new ServerStateParser(reply).parse(filter);
     }
 
-    /** Returns a hash that changes when a server changes. This is much cheaper than parsing. */
+    /**
+     * Returns a hash of the server rows in a reply, excluding the columns that change even for a
+     * stable server. Comparing hashes detects a change much more cheaply than parsing. Returns 0 if
+     * the reply has no header or no rows.
+     */
     public static long fingerprint(String reply) {
         int header = reply.indexOf("# ");
         int rows = reply.indexOf('\n', header + 1);

@@ -11,15 +11,15 @@ import registry.haproxy.catalog.Endpoint;
 /**
  * A server of a backend, as reported by {@code show servers state}.
  *
- * @param backendId the numeric ID of the backend, which is needed because a frontend may have the
- *     same name
+ * @param backendId the numeric ID of the backend. The name alone is ambiguous, because a frontend
+ *     may have the same name.
  * @param id the server ID; preallocated slots start at 1, and dynamic servers are above {@link
  *     #DYNAMIC_ID_BASE}
  * @param admin the {@code srv_admin_state} bit mask
  * @param operational the {@code srv_op_state} value; 0 means down
  * @param sinceChange the seconds since the last state change
  * @param checkStatus the result of the last health check, which does not change during maintenance
- * @param agent the {@code srv_agent_state} bit mask of its {@code agent-check}
+ * @param agent the {@code srv_agent_state} bit mask of the server's {@code agent-check}
  */
 public record Slot(
         int backendId,

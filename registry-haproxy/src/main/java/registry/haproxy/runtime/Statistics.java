@@ -12,7 +12,10 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
-/** Queries based on {@code show stat}. See section 9.1 of the HAProxy 2.6 management guide. */
+/**
+ * Reads frontend, backend and server statistics with {@code show stat}. See section 9.1 of the
+ * HAProxy 2.6 management guide.
+ */
 public final class Statistics {
     private static final int FRONTENDS = 1;
     static final int BACKENDS = 2;
@@ -23,8 +26,8 @@ public final class Statistics {
     private Statistics() {}
 
     /**
-     * Returns a message for each frontend that does not accept connections, because it is not open
-     * or has reached {@code maxconn}.
+     * Returns a message for each frontend that is not accepting connections. That is the case if
+     * its status is not {@code OPEN} or it has reached {@code maxconn}.
      */
     public static List<String> closedFrontends(Session session) throws IOException {
         List<String> closed = new ArrayList<>();

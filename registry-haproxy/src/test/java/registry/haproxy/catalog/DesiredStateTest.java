@@ -253,7 +253,9 @@ class DesiredStateTest {
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
-    /** The index goes backward when the servers are replaced or restored from a snapshot. */
+    /**
+     * The index goes backward when the registry's servers are replaced or restored from a snapshot.
+     */
     @Test
     void keepsInstancesWhenIndexGoesBackward() throws IOException {
         DesiredState state = open();

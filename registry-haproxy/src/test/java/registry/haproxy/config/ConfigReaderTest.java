@@ -163,7 +163,10 @@ class ConfigReaderTest {
                 .hasMessageContaining("/nowhere/in.yaml: file not found");
     }
 
-    /** Every schema key must map to a record component, and every component to a key. */
+    /**
+     * The schema and the configuration records must stay in sync. The test reads a file that sets
+     * almost every key and verifies that the corresponding record components are populated.
+     */
     @Test
     void readsEverySchemaKey() {
         String text =

@@ -132,8 +132,8 @@ class ConfigRendererTest {
     }
 
     /**
-     * Two HAProxy instances must map a hash to the same address even though their server IDs
-     * differ.
+     * Two HAProxy instances must map the same hash to the same backend address, even if they have
+     * assigned different server IDs to that address.
      */
     @Test
     void consistentHashUsesAddressFromHaproxy3() {
@@ -189,7 +189,10 @@ class ConfigRendererTest {
         assertThat(global("mworker-max-reloads 5")).doesNotContain("hard-stop-after");
     }
 
-    /** An existing installation keeps its limits and socket permissions when it is migrated. */
+    /**
+     * The user's global directives take precedence, so that an existing HAProxy installation keeps
+     * its limits and socket permissions when it is migrated to registry-haproxy.
+     */
     @Test
     void userGlobalDirectivesOverrideDefaults() throws IOException {
         Files.writeString(

@@ -209,7 +209,8 @@ class PublishedServicesTest {
         assertThat(shop.drain()).hasMinutes(5);
         assertThat(shop.balance()).isEqualTo("roundrobin");
         assertThat(shop.check().host()).isEqualTo("shop.example.org");
-        // A client that may register "SHOP" must not receive the traffic of "shop".
+        // The filter matches the service name case-sensitively, so that a client with permission
+        // to register "SHOP" cannot receive the traffic of "shop".
         assertThat(shop.filter()).isEqualTo("(a is empty) and Service.Service == `shop`");
         assertThat(shop.tags()).containsExactly("public", "eu");
         assertThat(services.get(2).key()).isEqualTo("web:shop:dc2").isEqualTo(shop.standby());

@@ -30,8 +30,8 @@ class ScheduleTest {
     }
 
     /**
-     * Slow polls must be spaced out, because HAProxy cannot respond to other requests while it
-     * lists its servers.
+     * Slow polls must be spaced out to limit the share of its time that HAProxy spends listing its
+     * servers.
      */
     @Test
     void pollsLessOftenWhenPollsAreSlow() {

@@ -12,8 +12,8 @@ import registry.haproxy.catalog.Endpoint;
 
 class SlotChangeTest {
     /**
-     * Each row has the expected result, followed by a reply that HAProxy 2.6 or 3.0 sends to {@code
-     * set server ... addr}.
+     * Each row states whether the change is expected to succeed, followed by a reply that HAProxy
+     * 2.6 or 3.0 sends to {@code set server ... addr}.
      */
     @ParameterizedTest
     @CsvSource(

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests against a fake socket that imitates HAProxy's failure modes. */
+/**
+ * Tests the Runtime API client against a fake Unix socket server that imitates HAProxy's replies
+ * and failure modes.
+ */
 class UnixRuntimeApiTest {
     @TempDir private Path directory;
     @AutoClose private ServerSocketChannel server;
@@ -39,7 +42,8 @@ class UnixRuntimeApiTest {
     }
 
     /**
-     * Accepts one client and sends it the next reply after each command, whatever the command is.
+     * Accepts one client in the background and responds to each of its commands with the next
+     * reply, regardless of the command. Closes the connection after the last reply.
      */
     private void serveReplies(String... replies) {
         Thread.ofVirtual()

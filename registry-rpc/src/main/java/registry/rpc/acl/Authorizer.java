@@ -26,9 +26,10 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * Requires a permission.
+     * Denies the request unless the token has the given permission.
      *
-     * @throws ApiException {@code FORBIDDEN} if the permission is missing; the message names it
+     * @throws ApiException {@code FORBIDDEN} if the permission is missing. The error message names
+     *     the permission.
      */
     public void require(Permission permission) {
         require(permission, permission.name());

@@ -9,8 +9,9 @@ public enum DefaultPolicy {
     ALLOW,
     DENY,
     /**
-     * Allows everything except ACL management. Requests that {@link #DENY} would deny are recorded
-     * in {@link AclDenials}.
+     * Allows every request, even one that a rule denies. The exception is ACL management, which
+     * still requires an explicit rule. Requests that {@link #DENY} would deny are recorded in
+     * {@link AclDenials}.
      */
     WARN;
 

@@ -7,10 +7,10 @@ import javax.crypto.SecretKey;
 import registry.common.util.ByteArrays;
 
 /**
- * A stream that encrypts data in length-prefixed {@link Aead} frames with at most 16 KiB of
- * plaintext each. Frames are numbered from 0, so the receiver detects any that are dropped,
- * replayed or reordered. Every non-empty write produces at least one frame, so callers should
- * buffer small writes.
+ * A stream that encrypts data in length-prefixed {@code Aead} frames with at most 16 KiB of
+ * plaintext each. Frames are numbered from 0, so a frame that is replayed, is reordered or follows
+ * a missing frame fails authentication. Every non-empty write produces at least one frame, so
+ * callers should buffer small writes.
  */
 final class EncryptedOutput extends FilterOutputStream {
     static final int MAX_PLAINTEXT_BYTES = 16 << 10;

@@ -138,8 +138,8 @@ public final class Handshake {
     }
 
     /**
-     * Checks whether the server accepts unencrypted traffic. Used instead of {@link #dial} by a
-     * node that does not encrypt. Blocks.
+     * Asks the server whether it accepts unencrypted traffic, and returns normally if it does. A
+     * node that does not encrypt calls this method instead of {@code dial}. This method blocks.
      *
      * @throws HandshakeRejectedException if the server requires encryption
      */
@@ -158,9 +158,11 @@ public final class Handshake {
     }
 
     /**
-     * Runs the server's side of the handshake, after {@link #MAGIC} has been read. Blocks.
+     * Runs the server's side of the handshake, after {@code MAGIC} has been read. This method
+     * blocks.
      *
-     * @return the session, or null if the client only probes the port
+     * @return the session, or null if the client only asks whether unencrypted traffic is accepted,
+     *     or closes the connection without sending its MAC
      * @throws HandshakeRejectedException if the client does not prove that it has an installed key
      */
     public static @Nullable Session accept(

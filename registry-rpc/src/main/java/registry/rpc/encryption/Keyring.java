@@ -109,9 +109,9 @@ public final class Keyring {
     }
 
     /**
-     * Returns a fingerprint of the keys for the marker file that identifies the keyring file as
-     * provisional. If an operator changes the keys in the keyring file, the fingerprint no longer
-     * matches and the marker is ignored.
+     * Returns a fingerprint of the keys. The fingerprint is stored in a marker file, which
+     * identifies the keyring file as provisional. If an operator changes the keys in the keyring
+     * file, the fingerprint no longer matches and the marker is ignored.
      */
     private static byte[] fingerprint(List<GossipKey> keys) {
         return Json.write(keys.stream().map(GossipKey::id).toList());

@@ -105,7 +105,8 @@ public final class BoundedRegex {
     private void scanNext() {
         if (accept(FLAGS)) {
             foldsCase |= token.group(1).contains("i");
-            // A repetition after "(?i)" applies to the operand before it.
+            // Only the form "(?i:" opens a group. The form "(?i)" is not an operand, so a
+            // repetition that follows it applies to the previous operand.
             if (token.group(2).equals(":")) {
                 openGroup();
             }

@@ -13,7 +13,8 @@ sealed interface Expression {
     /**
      * A comparison of a selected field with a value.
      *
-     * @param selector the path of field names, starting at the row; never empty
+     * @param selector the field names and map keys that lead from the filtered record to the
+     *     selected field; never empty
      * @param value the operand, or an empty string if the operator has none
      */
     record Match(List<String> selector, Operator operator, boolean negated, String value)

@@ -46,10 +46,11 @@ public final class ServerIdentityPoller implements AutoCloseable {
     private final Map<String, Target> targets = new ConcurrentHashMap<>();
 
     /**
-     * The latest response of a server whose connection is still open. The transport closes the
-     * connection if nothing is received for five seconds after a request.
+     * A server's response to an identity request. The poller reports a response only while its
+     * connection is open. The transport closes the connection if nothing is received for five
+     * seconds after a request.
      *
-     * @param requestedAt the {@link System#nanoTime} at which the request was sent
+     * @param requestedAt the {@code System.nanoTime()} at which the request was sent
      */
     public record Response(ServerIdentity server, long requestedAt) {}
 

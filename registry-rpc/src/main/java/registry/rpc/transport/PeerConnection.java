@@ -42,7 +42,10 @@ import registry.rpc.encryption.GossipKey;
 public final class PeerConnection {
     /** The receiver of a connection's incoming requests and lifecycle events. */
     public interface Handler {
-        /** Handles a request. Called on the reader thread; must not block. */
+        /**
+         * Receives a request from the peer. The implementation may reply to the request or reject
+         * it later, from any thread. This method is called on the reader thread and must not block.
+         */
         void request(Request request);
 
         /**
@@ -91,9 +94,9 @@ public final class PeerConnection {
         private byte[] body = ByteArrays.NONE;
 
         /**
-         * The permit for this request's share of the memory quota, or null if it has none. A small
-         * request needs no permit as long as the other active requests on this connection are also
-         * small in total.
+         * The permit for this request's share of the memory quota, or null if it has none. A
+         * request needs no permit if neither its own body nor the total size of the connection's
+         * active requests exceeds {@code SMALL_BODY_BYTES}.
          */
         private ClientQuota.@Nullable Permit permit;
 
@@ -333,8 +336,8 @@ public final class PeerConnection {
      *
      * <ul>
      *   <li>{@link TimeoutException}, up to 100 ms after {@code timeoutMillis} has elapsed
-     *   <li>{@link RequestRejectedException}, if the send queue is full or the peer rejects the
-     *       request
+     *   <li>{@link RequestRejectedException}, if the send queue is full, the request exceeds the
+     *       frame size limit, or the peer rejects the request
      *   <li>the exception that closed the connection
      * </ul>
      *

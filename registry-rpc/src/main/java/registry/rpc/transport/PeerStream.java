@@ -37,8 +37,8 @@ record PeerStream(
     private static final int CHANNEL_BINDING_BYTES = 32;
 
     /**
-     * One side of the gossip key handshake. The result is null if the connection does not use that
-     * handshake.
+     * A function that runs the client's or the server's side of the gossip key handshake. It
+     * returns the session, or null if the connection does not use that handshake.
      */
     private interface KeyHandshake {
         @Nullable Session run(Handshake.Context context, InputStream in, OutputStream out)

@@ -217,8 +217,9 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Returns the reason why the latest handshake with one of these addresses was rejected, or
-     * empty if none was rejected.
+     * Returns the reason for a rejected handshake with the first of these addresses that has one
+     * recorded, or empty if none has. A successful handshake with an address clears its recorded
+     * reason.
      */
     public Optional<String> rejectionReason(Collection<String> addresses) {
         return addresses.stream()

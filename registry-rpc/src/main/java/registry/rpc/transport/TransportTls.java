@@ -34,9 +34,9 @@ import registry.rpc.encryption.Keyring;
 
 /**
  * Mutual TLS for the RPC port, using certificates from the cluster's CA. The first byte of an
- * incoming connection shows whether it uses TLS, so the port can accept both kinds of connection.
- * This allows TLS to be enabled with rolling restarts: first install the certificates, then set
- * {@code verify_outgoing}, and finally set {@code verify_incoming}.
+ * incoming connection shows whether it uses TLS, so the port can accept connections with and
+ * without TLS. This allows TLS to be enabled with rolling restarts: first install the certificates,
+ * then set {@code verify_outgoing}, and finally set {@code verify_incoming}.
  */
 public final class TransportTls {
     /**

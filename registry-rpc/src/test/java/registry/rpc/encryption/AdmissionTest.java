@@ -15,8 +15,8 @@ import registry.rpc.encryption.Admission.Tls;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Checks the admission decision for every combination of settings against a table of expected
- * roles.
+ * Tests the roles that peers obtain on the RPC port and the gossip port, for every combination of
+ * encryption and TLS settings.
  */
 class AdmissionTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";

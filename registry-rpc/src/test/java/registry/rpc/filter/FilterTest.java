@@ -135,8 +135,8 @@ class FilterTest {
     }
 
     /**
-     * Filters with thousands of terms must work, because Dapr lists every application that it
-     * resolves in a single filter.
+     * Filters with thousands of terms must work, because Dapr sends a single filter that lists
+     * every application it resolves.
      */
     @Test
     void evaluatesFilterWithThousandsOfTerms() {

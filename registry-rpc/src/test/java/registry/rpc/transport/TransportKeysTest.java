@@ -113,7 +113,10 @@ class TransportKeysTest {
         assertRejected(keyring(ONE), NONE, "but the peer has none");
     }
 
-    /** Follows the stages in which encryption is enabled on a running cluster. */
+    /**
+     * Gossip encryption is enabled on a running cluster in stages. Nodes at adjacent stages must be
+     * able to connect to each other in both directions.
+     */
     @Test
     void connectsAtEachStageOfEnablingEncryption() throws Exception {
         Keyring first = keyring(false, false, ONE);
@@ -159,7 +162,12 @@ class TransportKeysTest {
                 .hasMessageContaining("right port number");
     }
 
-    /** Runs the key handshake, calling {@code beforeProof} before its last message is sent. */
+    /**
+     * Connects to the server, runs the gossip key handshake, and returns whether the server then
+     * responds to a request.
+     *
+     * @param beforeProof called just before the client sends the last message of the key handshake
+     */
     private static boolean respondsAfterHandshake(
             InetSocketAddress at, Handshake.Context context, Callable<Void> beforeProof)
             throws Exception {

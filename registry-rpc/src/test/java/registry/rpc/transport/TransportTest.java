@@ -412,7 +412,8 @@ class TransportTest {
         for (int i = 0; i < 5; i++) {
             silent.add(new Socket(address.getAddress(), address.getPort()));
         }
-        // Once a later connection succeeds, the server must have accepted the silent sockets.
+        // The server accepts sockets in order, so a successful later connection shows that it has
+        // accepted the silent sockets.
         awaitConnection(dial("server"));
         long later = System.nanoTime() + SECONDS.toNanos(13);
         server.connections().tick(later, later);

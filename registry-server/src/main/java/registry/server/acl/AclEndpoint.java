@@ -311,7 +311,11 @@ public record AclEndpoint(
                 : ApiResponse.text(404, "Unknown ACL endpoint");
     }
 
-    /** A permission to check and, in the response, whether the token has it. */
+    /**
+     * One element of an authorization request or response, which names a permission to check.
+     *
+     * @param allow whether the caller's token has the permission; ignored in a request
+     */
     private record AuthorizationCheck(
             String resource, String segment, String access, @Nullable Boolean allow) {
         AuthorizationCheck evaluate(CompiledPolicy rules) {
@@ -394,7 +398,10 @@ public record AclEndpoint(
                 || object.path(listName).findValuesAsText(field).contains(expected);
     }
 
-    /** Returns the object, or a 403 response if it is null. Source: Consul 1.9.8 */
+    /**
+     * Returns the object, or a 403 "ACL not found" response if the object is null, as Consul 1.9.8
+     * does.
+     */
     private static Object orNotFound(@Nullable Object object) {
         return object == null ? ApiResponse.text(403, "ACL not found") : object;
     }

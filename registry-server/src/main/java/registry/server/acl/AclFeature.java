@@ -146,7 +146,10 @@ public final class AclFeature implements Feature {
         return server.components().get(Replication.class, Replication::new);
     }
 
-    /** Creates the built-in tokens and policies if they are missing, and deletes expired tokens. */
+    /**
+     * Creates the built-in tokens and policies if they are missing, and deletes expired tokens.
+     * Returns the delay until this task should run again.
+     */
     private static Duration maintainTokens(ServerContext server) {
         StateStore store = server.store();
         Proposer proposer = server.internalProposer();

@@ -96,10 +96,10 @@ public final class AclObjects {
     }
 
     /**
-     * Returns the object with its hash and indexes set for storage. An imported object keeps its
-     * CreateIndex.
+     * Returns the object with its content hash and Raft indexes set for storage. If the object
+     * already has a CreateIndex, as an imported object does, that index is kept.
      *
-     * @param before the object that is replaced, or null if there is none
+     * @param before the stored object that is being replaced, or null if there is none
      */
     static <R extends AclObject<R>> R prepareForStorage(Tx tx, R object, @Nullable R before) {
         long created =
@@ -113,7 +113,10 @@ public final class AclObjects {
                 tx.index());
     }
 
-    /** Returns the object with its CreateIndex cleared, because only imports may set it. */
+    /**
+     * Returns the object with its CreateIndex cleared. This prevents an ordinary API request from
+     * setting the index.
+     */
     static <R extends AclObject<R>> R withoutIndex(R object) {
         return object.withHashAndIndexes(object.hash(), 0, object.modifyIndex());
     }

@@ -19,8 +19,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A command that changes tokens, policies or roles. Commands that return an object return it as
- * JSON.
+ * A command that changes tokens, policies, roles or node token bindings. Commands that return an
+ * object return it as JSON.
  */
 public sealed interface AclOp<T> extends Op<T> {
     /**
@@ -110,7 +110,10 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** A command that updates the description and grants of a token and returns the token. */
+    /**
+     * A command that updates the description, roles and other grants of a token. It returns the
+     * updated token.
+     */
     record UpdateToken(AclToken token) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {

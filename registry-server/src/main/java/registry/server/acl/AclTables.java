@@ -22,8 +22,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The tables of tokens, policies and roles. Blocking queries on a table use the Raft index that is
- * stored with the table's name as its key.
+ * The tables of tokens, policies, roles and node token bindings. The first three tables each have a
+ * Raft index for blocking queries, which is stored under the table's name.
  */
 @Deterministic
 public final class AclTables {
@@ -247,8 +247,8 @@ public final class AclTables {
     }
 
     /**
-     * Advances the indexes of the tables and the overall ACL index, which invalidates resolved
-     * tokens.
+     * Advances the Raft indexes of the given tables. Also advances the overall ACL index, which
+     * invalidates cached token resolutions.
      */
     static void bumpIndexes(Tx tx, TableDef<?>... tables) {
         for (TableDef<?> table : tables) {
@@ -272,7 +272,9 @@ public final class AclTables {
         tx.delete(NODES, Keys.fold(node));
     }
 
-    /** Returns the digest by which tokens are indexed. */
+    /**
+     * Returns the digest of a secret. The digest is the key for looking up a token by its secret.
+     */
     static String digest(String secret) {
         return Sha256.hex(secret.getBytes(StandardCharsets.UTF_8), 32);
     }

@@ -27,7 +27,7 @@ public final class PolicyTemplates {
     private static final String SERVICE = "builtin/service";
     private static final String NODE = "builtin/node";
 
-    /** The valid values of a template's name variable. */
+    /** The pattern for the name in a service identity, a node identity or a templated policy. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
 
     private static final Map<String, List<Rule>> FIXED_TEMPLATES =

@@ -205,7 +205,7 @@ public final class ReplicatedAclTable {
         /**
          * Returns whether {@code id} identifies the anonymous token and the local anonymous token
          * has no grants or roles. Every datacenter creates its own anonymous token, so the local
-         * one counts as a conflict only after it has been modified.
+         * one counts as a conflict only if it has been given grants or roles.
          */
         private boolean isUnmodifiedAnonymousToken(String id) {
             return id.equals(Authorizer.ANONYMOUS)

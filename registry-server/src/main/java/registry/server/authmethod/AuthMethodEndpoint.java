@@ -69,7 +69,7 @@ final class AuthMethodEndpoint {
                             (endpoint, state, _, request) ->
                                     endpoint.logins.logout(state, request)));
 
-    /** Performs a change and returns the body of the response. */
+    /** A function that performs a write request and returns the body of the response. */
     @FunctionalInterface
     private interface Change {
         Object apply(AuthMethodEndpoint endpoint, State state, ServerRequest request);

@@ -12,9 +12,9 @@ import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.Tx;
 
-/** The commands that change auth methods and binding rules, and that create login tokens. */
+/** A command that changes auth methods or binding rules, or creates a login token. */
 public sealed interface AuthMethodOp<R> extends Op<R> {
-    /** Creates or replaces an auth method, and returns it. */
+    /** A command that creates or replaces an auth method. It returns the stored auth method. */
     record PutMethod(AuthMethod method) implements AuthMethodOp<AuthMethod> {
         @Override
         public AuthMethod apply(Tx tx) {
@@ -27,7 +27,10 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
         }
     }
 
-    /** Deletes an auth method together with its binding rules and its tokens. */
+    /**
+     * A command that deletes an auth method, its binding rules, and the tokens that were created by
+     * logging in with it.
+     */
     record DeleteMethod(String name) implements AuthMethodOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -41,7 +44,7 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
         }
     }
 
-    /** Creates or replaces a binding rule, and returns it. */
+    /** A command that creates or replaces a binding rule. It returns the stored rule. */
     record PutRule(BindingRule rule, boolean create) implements AuthMethodOp<BindingRule> {
         @Override
         public BindingRule apply(Tx tx) {
@@ -78,14 +81,14 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
     }
 
     /**
-     * Creates the token of a verified login, and returns it as JSON.
+     * A command that creates the token for a verified login. It returns the token as JSON.
      *
      * <p>The accessor IDs of all tokens created with the same JWT share their first {@link
      * #JWT_PREFIX_LENGTH} characters. The tokens of one JWT can therefore be counted and limited
      * without an additional table. This limit prevents a replayed JWT from exhausting the token
      * limit of the whole auth method.
      *
-     * @param lifetimeMillis 0 if the token does not expire
+     * @param lifetimeMillis the time until the token expires, or 0 if it never expires
      * @param methodIndex the modify index of the auth method that verified the JWT
      */
     record Login(AclToken token, long lifetimeMillis, long methodIndex)
@@ -102,7 +105,10 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
             return new AclOp.CreateToken(token, lifetimeMillis).apply(tx);
         }
 
-        /** Throws an {@link ApiException} if the auth method has changed or a limit is reached. */
+        /**
+         * Throws an {@link ApiException} if the auth method has been changed or deleted since it
+         * verified the JWT, or if the auth method or the JWT has reached its token limit.
+         */
         void requireAllowed(StateView state) {
             String name = token.authMethod();
             AuthMethod method = AuthMethodTables.method(state, name);

@@ -9,8 +9,8 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
 /**
- * The tables of auth methods and binding rules. Blocking queries on a table use the Raft index that
- * is stored with the table's name as its key.
+ * The tables of auth methods and binding rules. Each table has a Raft index for blocking queries,
+ * which is stored under the table's name.
  */
 @Deterministic
 public final class AuthMethodTables {

@@ -50,9 +50,11 @@ final class Bindings {
     }
 
     /**
-     * Evaluates the binding rules of an auth method.
+     * Evaluates the binding rules of an auth method and returns the permissions that they grant to
+     * {@code identity}.
      *
-     * @throws ApiException FORBIDDEN if the rules grant nothing, or a claim yields an invalid name
+     * @throws ApiException of kind {@code FORBIDDEN} if the rules grant nothing or a claim yields
+     *     an invalid name
      */
     static Bindings evaluate(StateView state, String datacenter, String method, Identity identity) {
         var bindings = new Bindings(state, datacenter);
@@ -72,7 +74,10 @@ final class Bindings {
         return bindings;
     }
 
-    /** Throws an {@link ApiException} if a rule is invalid for an auth method. */
+    /**
+     * Throws an {@link ApiException} if a binding rule is malformed or has a placeholder that the
+     * auth method's {@code ClaimMappings} do not define.
+     */
     static void validate(StateView state, String datacenter, BindingRule rule, JwtConfig config) {
         try {
             if (!TYPES.contains(rule.bindType())) {

@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the issuer, audience and validity period of a JWT (RFC 7519, section 4.1), with Consul's
- * defaults for missing claims.
+ * The validator for the issuer, audience and validity period of a JWT (RFC 7519, section 4.1). It
+ * applies Consul's defaults for missing claims.
  */
 final class ClaimsValidator {
     private static final Duration DEFAULT_LEEWAY = Duration.ofSeconds(150);
@@ -17,7 +17,10 @@ final class ClaimsValidator {
 
     private ClaimsValidator() {}
 
-    /** Throws a FORBIDDEN {@link registry.api.ApiException} if the claims are not acceptable. */
+    /**
+     * Throws a FORBIDDEN {@link registry.api.ApiException} if the issuer or audience does not match
+     * the configuration, or if the JWT is not valid at {@code now}.
+     */
     static void validate(JwtConfig config, JsonNode claims, Instant now) {
         if (!config.boundIssuer().isEmpty()
                 && !config.boundIssuer().equals(claims.path("iss").textValue())) {
@@ -28,9 +31,9 @@ final class ClaimsValidator {
     }
 
     /**
-     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}, because the JWT was
-     * otherwise issued for another service. If {@code BoundAudiences} is empty, only a JWT without
-     * an audience is accepted.
+     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}. This keeps a JWT that
+     * was issued for another service from being used to log in. If {@code BoundAudiences} is empty,
+     * only a JWT without an audience is accepted.
      */
     private static void validateAudience(List<String> bound, JsonNode claim) {
         List<JsonNode> audiences =

@@ -14,9 +14,11 @@ record Identity(
         @JsonProperty("value") Map<String, String> values,
         @JsonProperty("list") Map<String, List<String>> lists) {
     /**
-     * Applies the claim mappings of an auth method.
+     * Returns the identity that results from applying an auth method's claim mappings to the claims
+     * of a JWT.
      *
-     * @throws registry.api.ApiException FORBIDDEN if a mapped claim has an unsuitable type
+     * @throws registry.api.ApiException of kind {@code FORBIDDEN} if a mapped claim, or an element
+     *     of a mapped list claim, is not a string, number or boolean
      */
     static Identity of(JwtConfig config, JsonNode claims) {
         var values = new HashMap<String, String>();

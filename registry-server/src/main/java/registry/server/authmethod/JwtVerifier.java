@@ -29,8 +29,8 @@ final class JwtVerifier {
     /**
      * A verified JWT.
      *
-     * @param digest the hexadecimal SHA-256 of the signed part. It excludes the signature, which
-     *     anyone can re-encode without invalidating it.
+     * @param digest the hexadecimal SHA-256 digest of the JWT's header and payload. The signature
+     *     is excluded because anyone can re-encode a signature without invalidating it.
      */
     record Verified(JsonNode claims, String digest) {}
 

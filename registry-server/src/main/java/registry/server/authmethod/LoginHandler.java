@@ -66,7 +66,8 @@ final class LoginHandler {
         AuthMethodEndpoint.requireLocalityAllowed(server, method);
         JwtVerifier.Verified jwt = verifier(state, method).verify(login.bearerToken().strip());
 
-        // Fetching keys can take seconds, during which the binding rules may have changed.
+        // Read the state again, because fetching keys can take seconds and the binding rules may
+        // have changed in the meantime.
         State current = server.store().current();
         AuthMethodOp.Login op = command(current, method, jwt, description);
         // Skip the token limit check when retrying a login that was already applied. The token
@@ -141,7 +142,10 @@ final class LoginHandler {
                 + UUID.randomUUID().toString().substring(AuthMethodOp.Login.JWT_PREFIX_LENGTH);
     }
 
-    /** Returns the description that Consul gives to login tokens. */
+    /**
+     * Returns the description of a login token in Consul's format, which includes the login's
+     * {@code Meta} as JSON. Rejects the request if that JSON is too long.
+     */
     private static String description(SortedMap<String, String> meta) {
         byte[] json = Json.write(meta);
         if (json.length > MAX_META_BYTES) {

@@ -27,7 +27,7 @@ public final class AutopilotTable {
         return state.get(CONFIG, KEY);
     }
 
-    /** The condition under which the configuration is written. */
+    /** The kind of write: unconditional or check-and-set. */
     public enum Verb {
         SET,
         /**

@@ -38,7 +38,7 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
  */
 final class Bootstrap {
     sealed interface Step {
-        /** The instruction to try again when the membership changes. */
+        /** The instruction to wait and try again later. */
         record Wait(String reason) implements Step {}
 
         record Vote(BootstrapVote vote) implements Step {}
@@ -59,7 +59,8 @@ final class Bootstrap {
     private Bootstrap() {}
 
     /**
-     * Returns this server's next bootstrap step. Has no side effects other than generating an ID.
+     * Returns this server's next bootstrap step. This method has no side effects, except that it
+     * may call {@code newId}.
      *
      * @param others the other servers that are alive according to gossip
      * @param mayBootstrapAlone whether this server has finished looking for an existing cluster.

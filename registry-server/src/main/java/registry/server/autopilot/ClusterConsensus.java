@@ -373,8 +373,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Updates the peer connections and, on the leader, the Raft configuration. Returns true if more
-     * work may be possible soon.
+     * Runs one round of maintenance after Raft has started. Halts the process if this cluster has
+     * been replaced, updates the peer connections and, on the leader, adds or removes servers.
+     * Returns true if more work may be possible soon.
      */
     private boolean maintain() throws IOException {
         JraftNode node = raft;

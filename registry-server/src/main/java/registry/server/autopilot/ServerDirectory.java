@@ -191,8 +191,10 @@ final class ServerDirectory {
     }
 
     /**
-     * Chooses between two members with the same Raft ID, preferring the live one. Duplicates occur
-     * because a renamed server stays listed under its old name.
+     * Chooses between two gossip members that advertise the same Raft ID. Returns {@code update},
+     * unless that would replace a live member with one that is not alive and has a different node
+     * ID. Duplicates occur because a server's old entry stays listed in gossip after the server
+     * rejoins under a new identity.
      */
     private static MembershipView.Peer preferAlive(
             MembershipView.Peer known, MembershipView.Peer update) {
@@ -265,7 +267,10 @@ final class ServerDirectory {
         }
     }
 
-    /** Waits for the write that {@link #saveAddresses} has started. */
+    /**
+     * Blocks until the latest background write that {@link #saveAddresses} started has finished.
+     * Returns immediately if there is none.
+     */
     synchronized void awaitWritten() {
         try {
             if (writer != null) {

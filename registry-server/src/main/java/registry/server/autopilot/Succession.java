@@ -75,7 +75,7 @@ final class Succession {
         return Set.copyOf(copies);
     }
 
-    /** Returns whether a claim has been neither accepted nor disproved yet. */
+    /** Returns whether any claim to replace this cluster is still undecided. */
     boolean hasPendingClaim() {
         return !copies.containsAll(firstSeen.keySet());
     }
@@ -144,7 +144,10 @@ final class Succession {
                                 && response.server().disproves(claim));
     }
 
-    /** Records durably that this server was replaced, and returns the message for the operator. */
+    /**
+     * Writes the marker file that prevents this replaced server from starting again, and returns
+     * the message for the operator.
+     */
     static String markReplaced(Path dataDir, ServerIdentity successor) throws IOException {
         String description =
                 "cluster_id=%s server=%s address=%s"

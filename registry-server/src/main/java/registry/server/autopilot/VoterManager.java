@@ -63,9 +63,9 @@ final class VoterManager {
     private final IntSupplier requiredFeatureLevel;
 
     /**
-     * The lock that is held while Autopilot changes the membership and while the feature level is
-     * raised. Without it, an older server could become a voter after the levels were checked but
-     * before the level is raised.
+     * The lock that is held while Autopilot changes the membership and while the cluster's feature
+     * level is raised. Without it, a server with an older version could become a voter between
+     * checking the servers' levels and raising the cluster's level.
      */
     private final ReentrantLock membershipLock = new ReentrantLock();
 
@@ -183,9 +183,11 @@ final class VoterManager {
     }
 
     /**
-     * Applies the next changes to the Raft configuration, and transfers leadership if this server's
-     * disk is stalled or its RPC port is unreachable. Returns true if the configuration has
-     * changed, in which case the caller should call again soon.
+     * Runs one round of Autopilot on the leader. First transfers leadership if this server's disk
+     * is stalled or its RPC port is unreachable, and then applies the next changes to the Raft
+     * configuration. The changes are skipped if a stalled disk caused a transfer or if another
+     * thread holds the membership lock. Returns true if the configuration has changed, in which
+     * case the caller should call again soon.
      */
     boolean reconcile(JraftNode node) {
         if (transferIfDiskStalled(node)) {
@@ -202,7 +204,10 @@ final class VoterManager {
         }
     }
 
-    /** Runs an action as described in {@link Consensus#withoutNewMembers}. */
+    /**
+     * Runs an action while preventing Autopilot from changing the membership. See {@link
+     * Consensus#withoutNewMembers}.
+     */
     void withoutNewMembers(Runnable action) {
         membershipLock.lock();
         try {
@@ -293,7 +298,11 @@ final class VoterManager {
                 .collect(Collectors.toSet());
     }
 
-    /** Transfers leadership as described in {@link Consensus#transferLeadership}. */
+    /**
+     * Transfers leadership to the voter with the given node ID or Raft ID, or to any voter if
+     * {@code id} is empty. Blocks until another server has become the leader, and throws if that
+     * does not happen within the timeout. See {@link Consensus#transferLeadership}.
+     */
     void transfer(JraftNode node, String id) {
         if (id.equals(directory.resolve(storage.raftId()).id()) || id.equals(storage.raftId())) {
             throw ApiException.rejected("server \"%s\" is already the leader", id);

@@ -21,8 +21,8 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
 
         /**
-         * Returns whether this command is an agent's own registration and would add the agent's
-         * node to the catalog.
+         * Returns whether this command is an agent's own registration that has a node ID and names
+         * a node that is not yet in the catalog.
          */
         public boolean createsAgentNode(StateView state) {
             return byAgent

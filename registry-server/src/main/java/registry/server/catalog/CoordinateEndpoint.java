@@ -37,7 +37,10 @@ public record CoordinateEndpoint() {
         return ReadPlan.of(INDEX_KEY, (_, _) -> ApiResponse.empty(404));
     }
 
-    /** Discards the coordinate that consul-esm sends after every successful ping. */
+    /**
+     * Accepts a coordinate update from a caller with {@code node:write} and discards it. The
+     * consul-esm daemon sends such an update after every successful ping.
+     */
     private ApiResponse update(State state, Authorizer caller, ServerRequest request) {
         String node =
                 RequestBodyDecoder.read(

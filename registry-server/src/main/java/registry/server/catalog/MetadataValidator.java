@@ -13,7 +13,10 @@ public final class MetadataValidator {
     private static final int MAX_VALUE_LENGTH = 512;
     private static final String RESERVED_PREFIX = "consul-";
 
-    /** The valid keys. Unlike Consul, this allows dots, which are common in Java property names. */
+    /**
+     * The pattern that a metadata key must match. Unlike Consul's pattern, it allows dots, which
+     * are common in Java property names.
+     */
     private static final Pattern KEY = Pattern.compile("[a-zA-Z0-9._-]+");
 
     private MetadataValidator() {}

@@ -29,7 +29,10 @@ public record ServerConfig(
         AclConfig acl,
         BodyLimits limits,
         Function<HealthCheckDefinition, String> typeOf) {
-    /** Returns the defaults with the given changes. The defaults describe a single local server. */
+    /**
+     * Creates a configuration by applying {@code changes} to a builder that holds the defaults. The
+     * defaults describe a single local server.
+     */
     public static ServerConfig of(Path dataDir, Consumer<Builder> changes) {
         var builder = new Builder();
         changes.accept(builder);
@@ -83,7 +86,7 @@ public record ServerConfig(
             Duration sessionTtlMin,
             AutopilotConfig autopilot,
             Duration deadServerDelay) {
-        /** Returns the defaults with the given changes. */
+        /** Creates options by applying {@code changes} to a builder that holds the defaults. */
         public static Options of(Consumer<Builder> changes) {
             var builder = new Builder();
             changes.accept(builder);

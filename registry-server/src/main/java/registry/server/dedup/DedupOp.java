@@ -18,7 +18,10 @@ import registry.server.state.Tx;
  */
 public record DedupOp<R>(RequestId id, int part, Op<R> op, ResultType<R> resultType)
         implements Op<Object> {
-    /** Wraps a command if the current thread handles a write with a request ID. */
+    /**
+     * Wraps a command for deduplication if the current thread is handling a write that has a
+     * request ID. Otherwise, returns the command unchanged.
+     */
     public static <R> Op<?> wrap(Op<R> op, ResultType<R> resultType) {
         RequestId id = WriteContext.id();
         return id == null ? op : new DedupOp<>(id, WriteContext.nextPart(), op, resultType);

@@ -27,7 +27,8 @@ public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
      * may report the rejection, because no attempt of the write will be applied afterward. This
      * method may block on a Raft proposal.
      *
-     * @param mayUseLog false if the client must not be able to append to the log
+     * @param mayUseLog whether the rejection may be recorded in the Raft log. Pass false for a
+     *     client that is not allowed to cause log writes.
      * @throws ApiException with the outcome of an earlier attempt, or of kind {@code UNKNOWN} if
      *     the outcome cannot be determined
      */

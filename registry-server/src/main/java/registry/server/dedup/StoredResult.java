@@ -60,7 +60,7 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
         return type.equals("Boolean") ? this : new StoredResult(outcome, type, null);
     }
 
-    /** Returns the approximate memory that this result needs. */
+    /** Returns the approximate heap size of this result in bytes. */
     int bytes() {
         return OVERHEAD_BYTES + (value == null || type.equals("Boolean") ? 0 : 2 * value.length());
     }

@@ -35,8 +35,8 @@ public record MemoryAccounting<R>(
     }
 
     /**
-     * Returns the policy for application data, which is limited earlier than other tables to leave
-     * room for the catalog.
+     * Returns the policy for application data. Its growth is limited at a lower heap usage than
+     * that of other tables, which leaves room for the catalog.
      */
     public static <R> MemoryAccounting<R> applicationData(ToLongFunction<R> rowBytes) {
         return new MemoryAccounting<>(true, rowBytes);

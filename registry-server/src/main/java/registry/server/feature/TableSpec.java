@@ -12,13 +12,13 @@ import registry.server.state.TableDef;
  * The declaration of a table.
  *
  * @param aclFilter selects the rows that a query may show to a caller with restricted permissions.
- *     If it is null, the table appears empty to such a caller. Unfiltered queries ignore this
- *     filter and see all rows.
+ *     If it is null, the table appears empty to such a caller. Routes with the {@code UNFILTERED}
+ *     flag bypass this filter and see all rows.
  * @param memory limits the table's growth when the heap fills up
  */
 public record TableSpec<R>(
         TableDef<R> table, @Nullable RowFilter<R> aclFilter, MemoryAccounting<R> memory) {
-    /** Creates the ACL predicate for one query. */
+    /** A factory that creates the ACL predicate for each query. */
     @FunctionalInterface
     public interface RowFilter<R> {
         /**
@@ -36,8 +36,8 @@ public record TableSpec<R>(
     }
 
     /**
-     * Declares a table that appears empty to callers with restricted permissions, except in
-     * unfiltered queries.
+     * Declares a table that appears empty to callers with restricted permissions, except on routes
+     * with the {@code UNFILTERED} flag.
      */
     public static <R> TableSpec<R> hidden(TableDef<R> table, MemoryAccounting<R> memory) {
         return new TableSpec<>(table, null, memory);

@@ -175,15 +175,16 @@ public final class Fsm implements StateMachine {
             throw e;
         } catch (RuntimeException e) {
             tx.undo();
-            // This is a bug, but it occurs on every server, so all states remain equal.
+            // An unexpected exception indicates a bug. Every server throws the same exception and
+            // rolls back the command, so the replicas stay consistent.
             log.error("failed to apply command: index={}", tx.index(), e);
             return new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);
         }
     }
 
     /**
-     * Stops the server, because skipping the command would make its state diverge from the other
-     * servers.
+     * Stops the server at a command that it cannot read. Skipping the command would make this
+     * server's state diverge from that of the other servers.
      */
     private IllegalStateException haltAtUnreadable(long index, String reason) {
         return halt("command " + index + " cannot be read: " + reason);
@@ -243,7 +244,8 @@ public final class Fsm implements StateMachine {
     }
 
     /**
-     * Fails before the JVM runs out of memory, so that the operator gets advice on the heap size.
+     * Throws {@code OutOfMemoryError} if the heap is more than 15/16 full. Failing before the JVM
+     * actually runs out of memory ensures that the operator gets advice on the heap size.
      */
     private void checkHeapLimit() {
         if (heap.checkExceeds(heap.max() / 16 * 15)) {

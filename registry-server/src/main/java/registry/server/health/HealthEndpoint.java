@@ -232,9 +232,9 @@ public final class HealthEndpoint {
 
     /**
      * Returns a filter for the changes that match the {@code service}, {@code node} and {@code
-     * check} parameters. With the {@code node-checks} flag, it also accepts changes to node-level
-     * checks on the nodes that run the service. With {@code elections}, it also accepts leader
-     * elections.
+     * check} parameters. With the {@code node-checks} flag, {@code service} also matches changes to
+     * node-level checks on the nodes that run or have run the service. Leader elections are
+     * accepted only with the {@code elections} flag, regardless of the other parameters.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
         Predicate<HealthChange> serviceFilter =

@@ -106,7 +106,10 @@ public final class UiEndpoint {
                         .toList());
     }
 
-    /** Serves {@code /v1/internal/ui/node/NAME}. */
+    /**
+     * Serves {@code /v1/internal/ui/node/NAME}: the node with its services and checks, or status
+     * 404 if the node does not exist.
+     */
     ReadPlan node(ServerRequest request) {
         String name = request.name("node name");
         return query((state, _) -> {
@@ -219,7 +222,10 @@ public final class UiEndpoint {
         }
     }
 
-    /** Serves {@code /v1/internal/ui/indexes}. */
+    /**
+     * Serves {@code /v1/internal/ui/indexes}: the current indexes of the catalog, the KV store and
+     * the sessions.
+     */
     ReadPlan indexes(ServerRequest request) {
         var watches = new ArrayList<>(CATALOG_AND_HISTORY_KEYS);
         watches.add(KvTable.watchTree(""));

@@ -69,8 +69,9 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
         }
 
         /**
-         * Returns whether to report ACL filtering. The result depends only on the caller's rules,
-         * so the header does not reveal whether a hidden key exists.
+         * Returns whether the response should carry the header that marks results as filtered by
+         * ACLs. The decision depends on the request and the caller's rules but not on the stored
+         * keys, so the header does not reveal whether a hidden key exists.
          */
         @Override
         public boolean reportsFiltered(

@@ -72,7 +72,10 @@ public final class KvFeature implements Feature {
                 + (value == null ? 0 : value.length);
     }
 
-    /** Removes all expired tombstones and lock-delays with one command. */
+    /**
+     * Removes all expired tombstones and lock-delays with one command, and returns the delay until
+     * the next run.
+     */
     private static Duration reapTombstones(ServerContext server) {
         long now = server.clusterTime().getAsLong();
         if (KvTable.hasExpired(server.store().current(), now, TOMBSTONE_TTL.toMillis())) {

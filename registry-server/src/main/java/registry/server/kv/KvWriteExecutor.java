@@ -149,7 +149,10 @@ public record KvWriteExecutor(Tx tx) {
         }
     }
 
-    /** Implements {@link KvOp.StartLockDelays}. */
+    /**
+     * Starts the pending lock-delays of all locks released at or before {@code index}, counting
+     * from the cluster time {@code time}. Returns the number of delays started.
+     */
     int startLockDelays(long index, long time) {
         List<LockDelay> visible =
                 KvTable.pendingDelays(tx).stream()

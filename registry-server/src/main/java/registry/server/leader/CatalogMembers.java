@@ -28,7 +28,8 @@ import registry.server.state.StateView;
  * contain members of other clusters and forged records, so the view applies these rules:
  *
  * <ol>
- *   <li>A member of another cluster is reported as having left.
+ *   <li>A live member of another cluster is never registered. If it is already in the catalog, it
+ *       is reported as having left.
  *   <li>A member without a cluster ID is not registered while servers of another cluster are
  *       visible.
  *   <li>An external node, which is registered without an agent, is not affected when a member with
@@ -38,8 +39,9 @@ import registry.server.state.StateView;
  *       is reported as failed until the agent has registered the new address with that token.
  * </ol>
  *
- * <p>Rules 1 and 4 take effect only after {@link #CONFIRMATION_DELAY}. The delay gives the real
- * member time to refute a forged record. Only the leader's thread calls {@link #all}.
+ * <p>Rules 1 and 4 report a member as left or failed only after {@link #CONFIRMATION_DELAY}. The
+ * delay gives the real member time to refute a forged record. Only the leader's thread calls {@link
+ * #all}.
  */
 public final class CatalogMembers implements MembershipView {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);

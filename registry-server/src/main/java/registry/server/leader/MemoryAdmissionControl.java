@@ -205,7 +205,10 @@ public final class MemoryAdmissionControl implements Proposer {
                         : applicationBytes(new Tx.Change<>(change.table(), replaced)));
     }
 
-    /** Estimates the memory of a row. Returns 0 if its table does not hold application data. */
+    /**
+     * Returns the estimated size of a row in bytes, or 0 if its table does not hold application
+     * data.
+     */
     private <R> long applicationBytes(Tx.Change<R> change) {
         ToLongFunction<R> rowBytes = accountingOf(change.table()).rowBytes();
         return rowBytes == null ? 0 : rowBytes.applyAsLong(change.row());

@@ -64,9 +64,9 @@ final class NodeProber {
     }
 
     /**
-     * Returns whether all probes of the node have failed for at least the failure timeout. The
-     * timeout is longer if the host is up and only the agent is down, so that the agent has time to
-     * restart.
+     * Returns whether the node's probes have been failing continuously for at least the failure
+     * timeout. The timeout is longer if the host is up and only the agent is down, so that the
+     * agent has time to restart.
      */
     boolean hasTimedOut(Node node) {
         Target target = poll(node);

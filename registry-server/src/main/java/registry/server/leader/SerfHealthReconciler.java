@@ -78,8 +78,8 @@ public final class SerfHealthReconciler {
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
     /**
-     * How long an imported node is kept unchanged while waiting for its agent. It is then
-     * deregistered.
+     * How long the leader waits for the agent of an imported node to join. The node is left
+     * unchanged during this time, and is deregistered if the agent does not join.
      */
     private static final Duration IMPORTED_NODE_TIMEOUT = Duration.ofMinutes(10);
 
@@ -362,7 +362,12 @@ public final class SerfHealthReconciler {
         }
     }
 
-    /** Handles the nodes that have a serfHealth check but are unknown to gossip. */
+    /**
+     * Reconciles the nodes that have a serfHealth check but are unknown to gossip. Such a node is
+     * probed, marked critical if its probes keep failing, and deregistered after {@code
+     * reconnect_timeout}. An imported node that is still waiting for its agent is not probed, and
+     * is deregistered after {@code IMPORTED_NODE_TIMEOUT}.
+     */
     private void reconcileUnknown(Set<String> known, long now) {
         State state = store.current();
         Set<String> unknown = new HashSet<>();

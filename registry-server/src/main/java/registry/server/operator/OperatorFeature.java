@@ -5,7 +5,7 @@ import registry.server.autopilot.AutopilotFeature;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
 
-/** The operator and status endpoints. */
+/** The feature that provides the operator and status endpoints. */
 public final class OperatorFeature implements Feature {
 
     @Override

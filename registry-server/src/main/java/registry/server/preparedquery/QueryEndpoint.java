@@ -38,8 +38,8 @@ import registry.server.state.State;
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
 
     /**
-     * The internal parameter that {@link QueryFailover} sets. If the query finds no instance, the
-     * response then includes the query definition.
+     * The internal parameter that {@link QueryFailover} sets. When it is set and the query finds no
+     * instances, the response includes the query definition.
      */
     static final String FAILOVER = "_failover";
 
@@ -289,7 +289,10 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                 meta);
     }
 
-    /** Handles {@link #EXECUTE_REMOTE}. */
+    /**
+     * Serves {@link #EXECUTE_REMOTE}. Executes the service query in the request body against this
+     * datacenter's catalog. The response lists the matching instances.
+     */
     public ReadPlan run(ServerRequest request) {
         ServiceQuery query = RequestBodyDecoder.readInternal(request.body(), ServiceQuery.class);
         Meta meta = Meta.of(request, consensus);

@@ -40,7 +40,7 @@ final class QueryExecutor {
      *     the client's address
      */
     static List<ServiceEntry> run(State state, ServiceQuery query, ServerRequest request) {
-        // There is no service mesh, so no service has a proxy.
+        // Connect is not supported, so a query for Connect-capable instances never matches.
         if (query.connect() || Boolean.TRUE.equals(GoBool.parse(request.first("connect")))) {
             return List.of();
         }

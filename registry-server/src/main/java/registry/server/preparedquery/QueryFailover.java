@@ -23,10 +23,11 @@ import registry.rpc.ServerRequest;
  * A server client that executes a prepared query in other datacenters, one at a time, when the
  * local datacenter has no matching instance.
  *
- * @param serverClient the local server, which handles all other requests
+ * @param serverClient the client for the local server, which receives every request first
  * @param names supplies the names of the other datacenters, nearest first
  * @param servers returns the client for a datacenter
- * @param discoveryError see {@link Datacenters#discoveryError}
+ * @param discoveryError supplies the error that explains why {@code names} may be incomplete, or
+ *     null if it is complete; see {@link Datacenters#discoveryError}
  */
 public record QueryFailover(
         ServerClient serverClient,
@@ -55,7 +56,10 @@ public record QueryFailover(
                 .contains("\"Query\"");
     }
 
-    /** Derives a request that includes the {@link QueryEndpoint#FAILOVER} parameter. */
+    /**
+     * Returns a copy of the request with the given route and name, and with the {@link
+     * QueryEndpoint#FAILOVER} parameter added.
+     */
     private static ServerRequest withFailoverParam(
             ServerRequest request, RpcRoute route, String name) {
         var params = new TreeMap<>(request.params());

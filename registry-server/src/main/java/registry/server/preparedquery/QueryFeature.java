@@ -10,7 +10,7 @@ import registry.server.feature.MemoryAccounting;
 import registry.server.feature.TableSpec;
 import registry.server.state.ResultType;
 
-/** Prepared queries and query templates. */
+/** The feature that provides prepared queries and query templates. */
 public final class QueryFeature implements Feature {
 
     @Override

@@ -11,8 +11,8 @@ import registry.server.state.Tx;
 /** A command that changes prepared queries and returns the query's ID. */
 public sealed interface QueryOp extends Op<String> {
     /**
-     * A command that adds a query. It is idempotent: an existing ID means that the command is a
-     * duplicate.
+     * A command that adds a query. It is idempotent: if a query with the same ID already exists,
+     * the command changes nothing.
      */
     record Create(PreparedQuery query) implements QueryOp {
         @Override
@@ -57,7 +57,8 @@ public sealed interface QueryOp extends Op<String> {
 
     /**
      * Rejects a query whose name equals the name or ID of another query. Queries are looked up by
-     * name or ID, so the lookup would be ambiguous.
+     * name or ID, so the lookup would be ambiguous. Also rejects a second template with an empty
+     * name, because such a template matches every name.
      */
     private static void rejectAlias(Tx tx, PreparedQuery query) {
         String name = Keys.fold(query.name());

@@ -11,7 +11,9 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** The table of prepared queries, and their lookup by ID, name or template prefix. */
+/**
+ * The table of prepared queries, with methods that look up a query by ID, name or template prefix.
+ */
 @Deterministic
 public final class QueryTable {
 

@@ -183,7 +183,9 @@ public interface Consensus extends AutoCloseable {
      */
     SortedMap<String, String> stats();
 
-    /** Shuts down Raft. Takes a snapshot first if enough log has accumulated since the last one. */
+    /**
+     * Shuts down Raft. Takes a snapshot first if the log has grown enough since the last snapshot.
+     */
     @Override
     void close();
 }

@@ -82,7 +82,7 @@ public final class JraftNode implements AutoCloseable {
 
     /**
      * The remaining byte budget for large commands in the log queue. Heartbeats share connections
-     * with log entries, so a long queue would delay them and cause an election.
+     * with log entries, so a long queue could delay the heartbeats and cause an election.
      */
     private final Semaphore largeCommandPermits = new Semaphore(MAX_PENDING_LARGE_BYTES, true);
 
@@ -187,8 +187,8 @@ public final class JraftNode implements AutoCloseable {
      */
     public CompletableFuture<Object> propose(byte[] command) {
         // Reject the command if this leader is still applying entries of earlier terms, for two
-        // reasons. The command was validated against an outdated state. Also, the followers could
-        // apply the command long before the leader does.
+        // reasons. The command was validated against an outdated state, and the followers could
+        // apply it long before the leader does.
         if (closed || !hasAppliedEarlierTerms() || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
@@ -367,9 +367,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Schedules a snapshot on the snapshot thread. JRaft queues snapshot requests for the state
-     * machine thread. That thread may be the caller, and would deadlock if it waited for room in
-     * its own queue.
+     * Schedules a snapshot on the snapshot thread. JRaft puts snapshot requests into the state
+     * machine thread's queue. This method may be called on the state machine thread, which would
+     * deadlock if it waited for room in its own queue.
      */
     private void requestSnapshot() {
         snapshotThread.execute(() -> {

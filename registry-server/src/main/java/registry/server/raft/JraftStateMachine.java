@@ -127,7 +127,7 @@ final class JraftStateMachine extends StateMachineAdapter {
             done.run(Status.OK());
         } catch (IOException | RuntimeException e) {
             // This is not fatal. The log still has all entries, and another snapshot is taken when
-            // enough new log has accumulated.
+            // enough new entries have accumulated.
             LOG.error("failed to write snapshot: error=\"{}\"", e.toString());
             done.run(new Status(RaftError.EINTERNAL, "failed to write snapshot: %s", e));
         }

@@ -109,7 +109,10 @@ final class RaftConnections implements AutoCloseable {
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().daemon().name("raft-rpc-", 0).factory());
 
-    /** A single thread, so that AppendEntries requests are handled in order. */
+    /**
+     * The executor for AppendEntries requests. It has a single thread so that the requests are
+     * handled in order.
+     */
     private final ThreadPoolExecutor entryWorker =
             new ThreadPoolExecutor(
                     1,
@@ -186,7 +189,10 @@ final class RaftConnections implements AutoCloseable {
         isRaftBlocked = isBlocked;
     }
 
-    /** Returns the time since a peer last responded to this leader. See {@link #hasResponded}. */
+    /**
+     * Returns the number of milliseconds since a peer last responded to this leader. The result is
+     * meaningful only if {@link #hasResponded} returns true for that peer.
+     */
     long millisSinceLastContact(String raftId) {
         return Math.max(0, Utils.monotonicMs() - lastResponseMillis(raftId));
     }

@@ -6,7 +6,8 @@ package registry.server.raft;
  */
 public interface RaftListener {
     /**
-     * Reports that a command proposed on this server was committed after {@code nanos} nanoseconds.
+     * Reports that a command proposed on this server has been committed. {@code nanos} is the time
+     * from the proposal to the commit, in nanoseconds.
      */
     default void committed(long nanos) {}
 

@@ -226,10 +226,11 @@ public record RaftMembers(
     }
 
     /**
-     * Returns whether this server is the leader and has not yet waited long enough for a quorum to
-     * step down. The quorum's responses may be too late for the {@linkplain #holdsLease lease}, for
-     * example on a slow link. Such a leader still commits writes and is not replaced, so it must
-     * also serve reads.
+     * Returns whether this server is the leader and a quorum has responded within the last {@code
+     * STEP_DOWN_TIMEOUT_FACTOR} election timeouts. This condition is weaker than holding the
+     * {@linkplain #holdsLease lease}. On a slow link, for example, responses may arrive too late to
+     * renew the lease. Such a leader still commits writes and is not replaced, so it must also
+     * serve reads.
      */
     boolean hasQuorumContact() {
         return holdsLease()
@@ -261,7 +262,7 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the age of the most recent request to which a quorum has responded.
+     * Returns the age, in milliseconds, of the most recent request to which a quorum has responded.
      *
      * @throws IllegalStateException if this server is not the leader
      */

@@ -142,7 +142,7 @@ public final class RaftStorage {
         return findBackup(backups, ADDRESSES).map(addresses -> !addresses.isEmpty());
     }
 
-    /** Returns this server's Raft ID, which lasts as long as its database. */
+    /** Returns this server's Raft ID, which changes only if the database is recreated. */
     public String raftId() {
         return raftId;
     }

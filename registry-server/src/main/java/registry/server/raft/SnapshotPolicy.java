@@ -51,7 +51,10 @@ final class SnapshotPolicy {
         appliedBytes.addAndGet(bytes);
     }
 
-    /** Requests a snapshot if enough log has accumulated. */
+    /**
+     * Requests a snapshot if the total size of the commands applied since the last snapshot has
+     * reached both {@code raft_snapshot_bytes} and the size of that snapshot.
+     */
     void requestIfDue() {
         // The threshold grows with the state, so that writing snapshots does not dominate the I/O.
         if (appliedBytes.get() >= Math.max(snapshotBytes, snapshotSize)) {

@@ -30,7 +30,10 @@ final class StateAge {
         this.readIndex = readIndex;
     }
 
-    /** Returns the age in milliseconds, or {@link Consensus#NEVER} before the first catch-up. */
+    /**
+     * Returns the age in milliseconds, or {@link Consensus#NEVER} if this server has not caught up
+     * with a leader since it started.
+     */
     long millis() {
         return caughtUp
                 ? TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - currentAtNanos)

@@ -34,15 +34,15 @@ import registry.server.state.StateWatches;
  *       functions that compute the index and the response from any state.
  *   <li>A consistent read waits until a quorum has confirmed that this server is the leader.
  *   <li>A blocking query (one with {@code ?index}) registers its thread with {@link StateWatches}
- *       and only then computes the index, so that no change is missed. While that index is not
- *       above the client's, the thread parks. A commit that touches a watched path wakes the
- *       thread, which then repeats this step.
+ *       and only then computes the index, so that no change is missed. The thread parks until that
+ *       index exceeds the client's. A commit that touches a watched path wakes the thread, which
+ *       then repeats this step.
  *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. If this
  *       server can no longer serve the request, the read fails with {@code NO_LEADER}.
- *   <li>The response is built from the current state, filtered by ACLs. {@link ResponseCache}
- *       shares it among identical requests with the same ACL rules, so a change that wakes
- *       thousands of queries is not serialized for each of them. Large responses are streamed
- *       instead.
+ *   <li>The response is built from the current state, filtered by ACLs. If the plan allows caching,
+ *       {@link ResponseCache} shares the response among identical requests with the same ACL rules.
+ *       This avoids serializing it separately for each of the thousands of queries that one change
+ *       may wake. Large responses are streamed instead.
  * </ol>
  *
  * <p>This class is thread-safe. Thousands of queries may block concurrently, so callers should use
@@ -71,7 +71,7 @@ public final class BlockingQueries implements AutoCloseable {
 
     /**
      * The maximum wait time for a blocking query whose {@code ?index} is higher than the leader's
-     * current index.
+     * current index. It does not apply to stale reads.
      */
     private static final Duration FUTURE_INDEX_TIMEOUT = Duration.ofSeconds(2);
 
@@ -230,8 +230,9 @@ public final class BlockingQueries implements AutoCloseable {
             }
             if (request.consistency() != Consistency.STALE
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
-                // The client's index is above the leader's, so it must come from a previous
-                // cluster. Shorten the wait, so that the client soon receives a valid index.
+                // The client's index is higher than the leader's, for example because it comes
+                // from a previous cluster. Shorten the wait, so that the client soon receives a
+                // valid index.
                 deadlineNanos =
                         Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }
@@ -263,7 +264,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Returns whether the query should stop waiting because it has a new result or would fail.
+     * Returns whether the query should stop waiting. This is the case if its index exceeds the
+     * client's, if the caller's ACL rules have changed, or if the query would now fail.
      *
      * @param rules the caller's ACL rules when the query started
      */

@@ -293,9 +293,9 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);
         }
-        // If the request must not wait for a leader, it may have been relayed by a server that
-        // knows no leader. If this server knows no leader either, relaying it again could create a
-        // loop, so handle it locally.
+        // A request with no leader wait may have been relayed by a server that has no known
+        // leader. If this server has no known leader either, handle the request locally, because
+        // relaying it again could create a loop.
         return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);

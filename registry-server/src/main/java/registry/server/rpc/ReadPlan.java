@@ -32,11 +32,12 @@ public record ReadPlan(
     @FunctionalInterface
     public interface Query {
         /**
-         * Computes the result.
+         * Computes the result of the read from the given state.
          *
-         * @param state contains only the rows that the caller may read, unless the route is
-         *     unfiltered
-         * @param caller needed only for permission checks beyond that filtering
+         * @param state a view of the state that contains only the rows that the caller may read.
+         *     For an unfiltered route, it contains all rows.
+         * @param caller the caller's permissions, which are needed only for checks in addition to
+         *     the row filtering
          */
         @Nullable Object evaluate(State state, Authorizer caller);
     }

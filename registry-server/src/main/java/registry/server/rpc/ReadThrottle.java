@@ -111,7 +111,8 @@ public final class ReadThrottle {
         String agent = separator < 0 ? client : client.substring(0, separator);
         try (var _ = ClientQuota.LONG_READS_PER_CLIENT.acquire(client, 1);
                 var _ = ClientQuota.LONG_READS.acquire(agent, 1)) {
-            // Not interruptible: the permits must be held until the work has ended.
+            // The wait is deliberately uninterruptible, because the permits must be held until the
+            // read has finished.
             return CompletableFuture.supplyAsync(() -> read.apply(new ReadThrottle()), THREADS)
                     .join();
         } catch (CompletionException e) {

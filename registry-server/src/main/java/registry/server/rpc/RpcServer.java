@@ -290,8 +290,8 @@ public final class RpcServer implements PeerConnection.Handler {
 
         private final ChunkWriter chunks = new ChunkWriter();
 
-        // A FutureTask interrupts its thread when it is canceled, but never after it has
-        // completed.
+        // These steps are FutureTasks because canceling a FutureTask interrupts the thread only
+        // while the task is still running.
         private final FutureTask<ApiResponse> reading;
         private final FutureTask<Boolean> writing = new FutureTask<>(this::write, true);
 

@@ -29,7 +29,10 @@ import registry.server.state.State;
  * @param <E> the endpoint class
  */
 public final class ServerRoute<E> implements RpcRoute {
-    /** Handles a write or a leader query, including its ACL check. */
+    /**
+     * The endpoint method that executes a write or a leader query. The method is also responsible
+     * for the ACL check.
+     */
     @FunctionalInterface
     public interface Handler<E> {
         ApiResponse handle(E endpoint, State state, Authorizer caller, ServerRequest request)
@@ -40,7 +43,7 @@ public final class ServerRoute<E> implements RpcRoute {
     @FunctionalInterface
     public interface Check<E> {
         /**
-         * Checks the caller's permissions.
+         * Verifies that the caller has the permissions that the query requires.
          *
          * @throws ApiException FORBIDDEN if the caller lacks a permission
          */
@@ -86,7 +89,10 @@ public final class ServerRoute<E> implements RpcRoute {
         }
     }
 
-    /** The server side of a query. */
+    /**
+     * The server-side implementation of a query: its ACL check, the function that plans the read,
+     * and its options.
+     */
     record Query<E>(
             Check<E> check, BiFunction<E, ServerRequest, ReadPlan> planner, QueryOptions options) {}
 
@@ -124,13 +130,16 @@ public final class ServerRoute<E> implements RpcRoute {
         this.query = query;
     }
 
-    /** Declares a query that any token may call. It sees only the rows that the token may read. */
+    /**
+     * Declares a query that any token may call. The query sees only the rows that the token may
+     * read.
+     */
     public static <E> ServerRoute<E> query(
             String path, BiFunction<E, ServerRequest, ReadPlan> planner, String... params) {
         return query(path, Check.none(), planner, params);
     }
 
-    /** Declares a query with an ACL check. It sees only the rows that the token may read. */
+    /** Declares a query with an ACL check. The query sees only the rows that the token may read. */
     public static <E> ServerRoute<E> query(
             String path,
             Check<E> check,

@@ -136,8 +136,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Returns the node checks of a session, given its {@code Checks} and {@code NodeChecks}.
-     * Source: {@code fixupEmptySessionChecks} and {@code Session.CheckIDs} in Consul.
+     * Combines {@code Checks} and {@code NodeChecks} into the node checks of a session. The result
+     * is empty if either list is empty. It is {@code nodeChecks} if {@code legacyChecks} has the
+     * default value, and otherwise the union of both lists. Source: {@code fixupEmptySessionChecks}
+     * and {@code Session.CheckIDs} in Consul.
      */
     private static List<String> combineChecks(List<String> legacyChecks, List<String> nodeChecks) {
         if (legacyChecks.isEmpty() || nodeChecks.isEmpty()) {
@@ -186,7 +188,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     ApiResponse renew(State state, Authorizer caller, ServerRequest request) {
         String id = authorizedSessionId(state, caller, request);
         Object session = timers.renewing(id, () -> submit(state, caller, new SessionOp.Renew(id)));
-        // A retried request returns the result of its first attempt, which may be out of date.
+        // A retried request returns the result of its first attempt, so verify that the session
+        // still exists.
         if (!timers.exists(id)) {
             throw SessionOp.Renew.notFound(id);
         }
@@ -194,11 +197,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Proposes a command, unless the caller lacks {@code session:write} on every node. Such a
-     * caller must not be able to append to the Raft log, so the command is evaluated locally
-     * instead. This is safe because such a caller passes the ACL check only if the session does not
-     * exist, in which case the command changes nothing. In ACL warn mode, the command is always
-     * proposed.
+     * Proposes a command if the caller has {@code session:write} on at least one node, or if ACLs
+     * are in warn mode. Any other caller must not be able to append to the Raft log, so the command
+     * is evaluated locally instead. This is safe because such a caller passes the ACL check only if
+     * the session does not exist, in which case the command changes nothing.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();

@@ -68,8 +68,8 @@ public final class SessionFeature implements Feature {
                 new LeaderTask(
                         "sessions",
                         term -> {
-                            // A new leader cannot know which renewals failed to reach its
-                            // predecessor.
+                            // Restart all TTLs once per term, because a new leader cannot know
+                            // which renewals failed to reach its predecessor.
                             if (lastTerm.get() != term && timers.nextDeadline().isPresent()) {
                                 server.internalProposer().propose(new SessionOp.ResetTtls(term));
                             }
@@ -79,8 +79,9 @@ public final class SessionFeature implements Feature {
     }
 
     /**
-     * Expires the sessions that are due. The command checks each deadline again when it is applied,
-     * so a session survives if its renewal is earlier in the log.
+     * Expires the sessions that are due, and returns the delay until the next run. The command
+     * checks each deadline again when it is applied, so a session survives if a renewal precedes
+     * the command in the Raft log.
      */
     private static Duration expireSessions(ServerContext server, SessionTimers timers) {
         List<String> due = timers.due();

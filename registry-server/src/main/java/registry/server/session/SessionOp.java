@@ -9,8 +9,9 @@ import registry.server.state.Op;
 import registry.server.state.Tx;
 
 /**
- * A command that changes sessions. When a session is invalidated, the state machine releases its
- * locks and deletes its prepared queries in the same command.
+ * A command that changes sessions. When a session is invalidated, the same command also releases or
+ * deletes the keys that the session has locked, depending on its behavior, and deletes its prepared
+ * queries.
  */
 public sealed interface SessionOp<R> extends Op<R> {
     /**

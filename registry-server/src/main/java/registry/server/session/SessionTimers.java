@@ -49,7 +49,11 @@ public final class SessionTimers {
         this.time = time;
     }
 
-    /** Runs a creation or renewal, and restarts the session's timer when it returns. */
+    /**
+     * Runs an action that creates or renews a session, and returns its result. The session is not
+     * reported as due while the action runs. Its timer restarts when the action ends, even if the
+     * action fails.
+     */
     <T> T renewing(String id, Supplier<T> renewal) {
         timers.merge(id, new Timer(1, 0), Timer::plus);
         try {

@@ -26,7 +26,9 @@ public final class RestoreTable {
     /** The time without a new chunk after which a restore is considered abandoned. */
     private static final long UPLOAD_TIMEOUT_MILLIS = 60_000;
 
-    /** The estimated memory of a row in addition to its content. */
+    /**
+     * The estimated heap overhead of one restored row, which is added to the row's encoded size.
+     */
     private static final long ROW_OVERHEAD_BYTES = 250;
 
     private RestoreTable() {}

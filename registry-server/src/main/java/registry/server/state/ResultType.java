@@ -44,7 +44,10 @@ public interface ResultType<R> {
         throw new UnsupportedOperationException(name() + " has no rollback result");
     }
 
-    /** A result that is stored as its {@code toString()}. */
+    /**
+     * A result type that stores each result as the string returned by its {@code toString()}
+     * method.
+     */
     record Scalar<R>(String name, Function<String, R> parser) implements ResultType<R> {
         @Override
         public String encode(R result, int maxLength) {
@@ -57,7 +60,7 @@ public interface ResultType<R> {
         }
     }
 
-    /** A result that is stored as JSON. */
+    /** A result type that stores each result as JSON. */
     record AsJson<R>(String name, Class<R> type) implements ResultType<R> {
         @Override
         public String encode(R result, int maxLength) {

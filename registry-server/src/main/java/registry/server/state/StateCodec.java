@@ -97,9 +97,11 @@ public final class StateCodec {
     }
 
     /**
-     * Reads a state like {@link #read(InputStream)}, unless it requires too high a feature level.
+     * Reads a state like {@link #read(InputStream)}, but rejects a state whose feature level is too
+     * high.
      *
-     * @throws FeatureLevelException if the state requires more than {@code maxFeatureLevel}
+     * @throws FeatureLevelException if the state requires a higher level than {@code
+     *     maxFeatureLevel}
      */
     public State read(InputStream stream, int maxFeatureLevel) throws IOException {
         var in = new DataInputStream(stream);

@@ -23,7 +23,10 @@ public final class StateStore {
 
     private boolean isReplaced;
 
-    /** Written only by the state machine thread. */
+    /**
+     * The estimated total size of all rows ever replaced or deleted. Only the state machine thread
+     * writes this field.
+     */
     private volatile long replacedBytes;
 
     public StateStore(StateWatches stateWatches) {

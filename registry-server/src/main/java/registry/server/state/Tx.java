@@ -203,7 +203,10 @@ public final class Tx implements StateView {
         wake(scope);
     }
 
-    /** Wakes the queries that watch a prefix of {@code path}. */
+    /**
+     * Records that {@code path} has changed. The queries that watch a prefix of the path are woken
+     * after this transaction has been committed.
+     */
     public void wake(String path) {
         paths.add(path);
     }

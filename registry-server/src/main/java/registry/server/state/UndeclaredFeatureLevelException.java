@@ -5,8 +5,8 @@ package registry.server.state;
  * This is a bug: the command did not declare the level that it needs.
  *
  * <p>The server must halt, because older servers may apply the same command without writing that
- * row. Both writing the row and rejecting the command would make this server's state differ from
- * theirs.
+ * row. This server's state would then differ from theirs, regardless of whether it wrote the row or
+ * rejected the command.
  */
 public final class UndeclaredFeatureLevelException extends IllegalStateException {
     private static final long serialVersionUID = 1L;

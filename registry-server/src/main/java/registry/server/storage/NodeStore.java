@@ -121,8 +121,8 @@ public class NodeStore implements AutoCloseable {
         List<ColumnFamilyHandle> handles = new ArrayList<>();
         @Nullable RocksDB opened = null;
         try {
-            // An empty database may lack column families if power was lost while it was being
-            // created.
+            // Require all column families only if the database contains data. An empty database
+            // may lack some of them if power was lost while it was being created.
             if (syncWalAndCheckForData(database)) {
                 requireFamilies(database);
             }
@@ -251,7 +251,8 @@ public class NodeStore implements AutoCloseable {
                 .setCreateIfMissing(true)
                 .setCreateMissingColumnFamilies(true)
                 .setMaxTotalWalSize(MAX_WAL_BYTES)
-                // A recycled WAL file would contain stale records after its last valid record.
+                // Do not recycle WAL files, because a recycled file would contain stale records
+                // after its last valid record.
                 .setRecycleLogFileNum(0)
                 .setWalRecoveryMode(WALRecoveryMode.PointInTimeRecovery)
                 // Without this option, every startup would flush each memtable to a new file.

@@ -141,9 +141,9 @@ public record TxnEndpoint(
     }
 
     /**
-     * Returns whether the response would exceed {@link #MAX_RESULT_BYTES}. The limit exists because
-     * the response is built in memory. Rows hidden by ACLs do not count, because the error would
-     * reveal their existence and size.
+     * Returns whether the estimated size of the response exceeds {@link #MAX_RESULT_BYTES}. The
+     * limit exists because the response is built in memory. Rows hidden by ACLs are not counted, so
+     * that the resulting error cannot reveal their existence or size.
      */
     private static boolean exceedsResultLimit(
             TxnResult result, Authorizer caller, ReadThrottle throttle) {

@@ -29,8 +29,8 @@ public final class TxnResultType implements ResultType<TxnResult> {
     }
 
     /**
-     * Encodes a result, or returns null as soon as its rows exceed {@code maxLength}. Stopping
-     * early matters because a transaction can read large key trees.
+     * Encodes a result as JSON. Returns null as soon as the encoded rows exceed {@code maxLength}
+     * characters. Stopping early matters because a transaction can read large key trees.
      */
     @Override
     public @Nullable String encode(TxnResult result, int maxLength) {

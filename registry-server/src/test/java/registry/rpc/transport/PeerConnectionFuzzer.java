@@ -19,8 +19,8 @@ import registry.server.Corpus;
 
 /**
  * Fuzzes the byte stream of port 8300, which consists of the gossip key handshake, the peer
- * handshake and the frames. Port 8301 uses the same key handshake. Every connection must end with
- * an {@link IOException}.
+ * handshake and the frames. Port 8301 uses the same key handshake. Malformed input may cause an
+ * {@link IOException}, but never an unchecked exception, and no input may pass the key handshake.
  */
 public final class PeerConnectionFuzzer {
     private static final byte REQUEST = 2;

@@ -64,7 +64,10 @@ final class AclOpTest {
                         Map.of("acl", 7L, "acl-policies", 7L, "acl-roles", 7L, "acl-tokens", 7L));
     }
 
-    /** The wall clocks of two datacenters may be hours apart. */
+    /**
+     * Verifies that the remaining lifetime of a replicated token is computed from the primary
+     * datacenter's clock, because the wall clocks of two datacenters may be hours apart.
+     */
     @Test
     void replicaLifetimeUsesPrimaryClock() {
         Instant primaryNow = Instant.now().plus(Duration.ofHours(5));

@@ -31,7 +31,10 @@ import registry.server.leader.CatalogMembers;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 
-/** Tests how the node tokens that agents announce in gossip are bound to nodes. */
+/**
+ * Tests how the leader binds node tokens to nodes. Each agent announces the digest of its node
+ * token in gossip.
+ */
 class NodeTokenBinderTest {
     private static final String WEB = "aaaaaaaa-1111-2222-3333-444444444401";
     private static final String ANOTHER = "aaaaaaaa-1111-2222-3333-444444444402";

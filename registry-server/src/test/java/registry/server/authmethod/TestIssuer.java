@@ -13,7 +13,10 @@ import java.util.HashMap;
 import java.util.Map;
 import registry.api.json.Json;
 
-/** Signs JWTs with the JDK alone, independently of the library that verifies them. */
+/**
+ * A JWT issuer for tests. It signs tokens with JDK classes only, so that the tests do not rely on
+ * the library that verifies the tokens.
+ */
 record TestIssuer(String keyId, KeyPair keys) {
     static final TestIssuer TRUSTED = generate("first", "RSA", 2048);
     static final TestIssuer OTHER = generate("second", "RSA", 2048);

@@ -58,8 +58,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * Advances time by one second, in which the leader applies up to {@code maxChanges} planned
-     * changes.
+     * Advances time by one second. If the leader has stopped, a new leader is elected. Otherwise,
+     * the leader applies up to {@code maxChanges} planned membership changes.
      */
     private void tick(int maxChanges) {
         now++;

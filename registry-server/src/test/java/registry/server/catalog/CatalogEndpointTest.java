@@ -149,7 +149,10 @@ class CatalogEndpointTest {
         assertThat(test.list("GET /v1/health/node/", "n", "CheckID")).isEmpty();
     }
 
-    /** Prometheus filters this list on the server and scrapes every service that it returns. */
+    /**
+     * Prometheus passes a filter to {@code /v1/catalog/services} and scrapes every service in the
+     * response, so the response must contain only services that have a matching instance.
+     */
     @Test
     void filtersServiceNamesByInstance() {
         test.register(

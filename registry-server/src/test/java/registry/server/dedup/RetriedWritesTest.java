@@ -56,7 +56,10 @@ class RetriedWritesTest {
         return TokenContext.as("root", call::get);
     }
 
-    /** Returns the status and the body or error text. */
+    /**
+     * Sends a request with the given request ID. Returns the response's status and body, or the
+     * error's kind and text if the request fails.
+     */
     private String send(RequestId id, String token, ServerRequest request)
             throws InterruptedException {
         try {

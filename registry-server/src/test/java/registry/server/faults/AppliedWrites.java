@@ -77,8 +77,8 @@ final class AppliedWrites {
     }
 
     /**
-     * Returns the write of a value, or null if no server has applied it. Each value is written only
-     * once.
+     * Returns the applied write that carried the given value, or null if no server has applied it.
+     * Each write in a test uses a unique value.
      */
     @Nullable Applied of(String value) {
         return byValue.get(value);

@@ -56,7 +56,7 @@ final class FaultCluster implements AutoCloseable {
         return this;
     }
 
-    /** A named server, across all of its restarts. */
+    /** A server in the cluster. This object persists across the server's crashes and restarts. */
     final class Node {
         final String name;
         private int crashCount;
@@ -117,8 +117,8 @@ final class FaultCluster implements AutoCloseable {
         }
 
         /**
-         * Crashes the server. Its disk keeps only what a process crash or a power failure would
-         * leave.
+         * Crashes the server, if it is running. Its disk keeps only the data that would survive a
+         * process crash, or a power failure if {@code powerCut} is true.
          */
         synchronized void kill(boolean powerCut) {
             ServerIncarnation dying = incarnation;

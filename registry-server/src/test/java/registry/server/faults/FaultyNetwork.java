@@ -30,7 +30,7 @@ import registry.server.raft.RaftStorage;
 final class FaultyNetwork implements AutoCloseable {
     /**
      * The faults on the link from one server to another. {@code lost}, {@code doubled} and {@code
-     * late} are probabilities per frame.
+     * late} are the probabilities that a frame is dropped, duplicated and delayed, respectively.
      */
     record LinkCondition(boolean cut, double lost, double doubled, double late, int lateMillis) {
         static final LinkCondition HEALTHY = new LinkCondition(false, 0, 0, 0, 0);

@@ -174,9 +174,9 @@ final class Nemesis {
     }
 
     /**
-     * Handles a vote that a server has just granted. If the {@code POWER_CUT_AT_A_VOTE} fault is
-     * waiting for a vote, simulates a power failure on that server. The vote has already left the
-     * server at this point.
+     * Simulates a power failure on a server that has just granted a vote, if a {@code
+     * POWER_CUT_AT_A_VOTE} fault is pending. The server has already sent its vote response at this
+     * point.
      */
     private void voted(String voter) {
         if (armed.compareAndSet(true, false)) {
@@ -201,8 +201,9 @@ final class Nemesis {
     }
 
     /**
-     * Forces a snapshot install by isolating a server until the leader has truncated the log
-     * entries that the server needs.
+     * Forces a snapshot install by isolating a random server until the leader has truncated the log
+     * entries that the server needs. Returns false if the server is down or the entries are not
+     * truncated within four seconds.
      */
     private boolean forceSnapshotInstall() {
         Node node = anyNode();
@@ -236,7 +237,11 @@ final class Nemesis {
         return Long.parseLong(incarnation.consensus.stats().getOrDefault(name, "0"));
     }
 
-    /** Wipes the disk of one server. This is safe only while the cluster is healthy. */
+    /**
+     * Wipes the disk of a random server and restarts it. A wipe is safe only in a healthy cluster,
+     * so this method first heals all faults, and returns false if the cluster does not become
+     * healthy.
+     */
     private boolean wipe() {
         if (!healAndAwaitHealthy()) {
             return false;

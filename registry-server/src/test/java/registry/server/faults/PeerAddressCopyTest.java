@@ -13,8 +13,8 @@ import registry.server.raft.RaftStorage;
 import registry.server.storage.RowBackups;
 
 /**
- * Tests the row backup of the peer addresses. A server with a damaged database uses this backup to
- * find out whether it has peers.
+ * Tests the backup copy of the peer addresses that {@code RowBackups} keeps outside the database. A
+ * server with a damaged database uses this copy to find out whether it has peers.
  */
 class PeerAddressCopyTest {
     @TempDir Path tmp;

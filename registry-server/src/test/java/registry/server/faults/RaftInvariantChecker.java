@@ -22,7 +22,10 @@ final class RaftInvariantChecker {
     private final List<String> violations = new CopyOnWriteArrayList<>();
     private volatile Consumer<String> onVote = voter -> {};
 
-    /** Sets a listener that receives the name of a voter while its vote is still in transit. */
+    /**
+     * Sets a listener that is called with the voter's name whenever a vote is granted, before the
+     * response reaches the candidate.
+     */
     void onVote(Consumer<String> listener) {
         onVote = listener;
     }
@@ -57,7 +60,10 @@ final class RaftInvariantChecker {
         onVote.accept(voter);
     }
 
-    /** Checks the term and vote that a restarting server finds on its disk. */
+    /**
+     * Records a violation if the term and vote on a restarting server's disk show that the server
+     * has lost the last vote that it granted.
+     */
     void onRestart(String server, long term, String votedFor) {
         Vote granted = votes.get(server);
         if (granted == null) {
@@ -74,7 +80,8 @@ final class RaftInvariantChecker {
     }
 
     /**
-     * Discards the vote of a server whose disk was wiped, because it returns with a new Raft ID.
+     * Discards the recorded vote of a server whose disk was wiped, because the server rejoins with
+     * a new Raft ID.
      */
     void onWipe(String server) {
         votes.remove(server);

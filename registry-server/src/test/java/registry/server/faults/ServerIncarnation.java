@@ -36,8 +36,8 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.TornStore;
 
 /**
- * One run of a server, from start to crash. It has the same wiring as {@code Server}, with the KV
- * store as its only feature, and uses a {@link TornStore} to simulate crashes.
+ * One run of a server, from its start until it crashes or is closed. It has the same wiring as
+ * {@code Server} but serves only KV requests, and it uses a {@link TornStore} to simulate crashes.
  */
 final class ServerIncarnation implements AutoCloseable {
     final Path dir;
@@ -136,7 +136,10 @@ final class ServerIncarnation implements AutoCloseable {
         consensus.relinquishLeadership();
     }
 
-    /** Returns the number of snapshots that this server has installed from a leader. */
+    /**
+     * Returns the number of snapshots that this server has installed from a leader. Snapshots
+     * loaded into an empty state, such as at startup, are not counted.
+     */
     int installedSnapshots() {
         return loads.get();
     }

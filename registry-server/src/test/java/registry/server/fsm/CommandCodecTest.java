@@ -74,7 +74,10 @@ class CommandCodecTest {
         assertThat(CommandCodec.unreadable(unknown)).contains("unknown command type 77");
     }
 
-    /** {@code RetryFence} proposes this command without passing the feature level gate. */
+    /**
+     * {@code RetryFence} proposes {@code RejectOp} without checking the cluster's feature level, so
+     * every server must be able to read it.
+     */
     @Test
     void rejectOpNeedsOnlyBaseFeatureLevel() {
         assertThat(Features.commands())

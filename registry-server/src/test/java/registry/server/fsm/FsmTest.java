@@ -132,8 +132,8 @@ class FsmTest {
     }
 
     /**
-     * A server that is catching up on thousands of commands must not wake its queries after each
-     * one.
+     * A server that is catching up on thousands of commands must not wake blocking queries after
+     * each command.
      */
     @Test
     void wakesWaitersOncePerBatch() {

@@ -33,8 +33,8 @@ final class SampleValues {
     private final int featureLevel;
 
     /**
-     * The position of the constant that this sample uses for each enum. It wraps around for enums
-     * with fewer constants.
+     * The index of the enum constant that this sample uses for every enum, taken modulo the number
+     * of constants.
      */
     private final int variant;
 
@@ -50,8 +50,9 @@ final class SampleValues {
     }
 
     /**
-     * Returns an instance in which every component is null, empty or zero, followed by instances in
-     * which every component is set. Each enum constant occurs in at least one of them.
+     * Returns a minimal instance whose components are null, empty, zero or the first enum constant,
+     * followed by instances that populate every component available at {@code featureLevel}. Each
+     * enum constant available at that level occurs in at least one instance.
      */
     static List<Object> of(Class<?> type, int featureLevel) {
         List<Object> samples =
@@ -92,7 +93,10 @@ final class SampleValues {
         }
     }
 
-    /** Returns a value that is derived from {@code seed}, or the empty value if the seed is 0. */
+    /**
+     * Returns a value that is derived from {@code seed}, or a null or empty value if the seed is 0.
+     * Enum constants are selected by {@code variant} instead of the seed.
+     */
     private @Nullable Object value(AnnotatedType annotated, int seed) {
         boolean isEmpty = seed == 0;
         if (isEmpty && annotated.isAnnotationPresent(Nullable.class)) {

@@ -25,7 +25,10 @@ class HealthHistoryTest {
                         .formatted(node, status, since, output));
     }
 
-    /** Returns each change as {@code SUBJECT from>to output}, newest first. */
+    /**
+     * Returns the recorded changes, newest first, each formatted as {@code node/id from>to output}.
+     * The ID is the check ID, or the service ID if the change has no check.
+     */
     private List<String> changes(String... params) {
         List<String> changes = new ArrayList<>();
         for (JsonNode change : Json.tree(test.get("GET /v1/health/history", "", params).body())) {

@@ -9,7 +9,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class LeaderLoopTest {
-    /** On a busy host, a server can lose leadership before the loop has run for the first time. */
+    /**
+     * On a busy host, a server can gain and lose leadership before the loop observes the term. The
+     * loop must still report the loss.
+     */
     @Test
     void reportsLeadershipLossForUnobservedTerm() {
         var signals = new Semaphore(0);

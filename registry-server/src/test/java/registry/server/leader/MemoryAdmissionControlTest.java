@@ -144,7 +144,7 @@ class MemoryAdmissionControlTest {
         limit.propose(service("web2", "critical", "connection refused"));
     }
 
-    /** Keys must not use up the memory that is reserved for catalog registrations. */
+    /** KV writes must not use up the memory that is reserved for catalog registrations. */
     @Test
     void reservesMemoryForRegistrations() {
         live = 26 * MB;
@@ -167,7 +167,7 @@ class MemoryAdmissionControlTest {
     void usesSmallestHeapAmongPeers() {
         live = 25 * MB;
         assertThat(limit.propose(set("new", 1))).isEqualTo(true);
-        // Server id-2 is not a voter, so its full heap is ignored.
+        // Server id-2 is not in the Raft configuration, so its full heap is ignored.
         consensus.reportFacts("id-2", Map.of("heap", "5 full"));
         assertThat(limit.propose(set("newer", 1))).isEqualTo(true);
 

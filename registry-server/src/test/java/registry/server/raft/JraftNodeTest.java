@@ -373,8 +373,8 @@ class JraftNodeTest {
     }
 
     /**
-     * A new leader must not serve reads until it has applied the entries of earlier terms. Its
-     * state could lack writes that the previous leader acknowledged.
+     * A new leader must not serve reads until it has applied the entries of earlier terms. Until
+     * then, its state may lack writes that the previous leader acknowledged.
      */
     @Test
     void leaderIsReadyOnlyAfterApplyingEarlierTerms() throws Exception {

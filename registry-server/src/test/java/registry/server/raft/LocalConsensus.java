@@ -56,7 +56,10 @@ public final class LocalConsensus implements Consensus {
         return result;
     }
 
-    /** Queues proposals without committing them, like a server with a hung disk. */
+    /**
+     * Holds all further proposals uncommitted until {@code resume} is called, which simulates a
+     * server with a hung disk.
+     */
     public synchronized void stall() {
         stalled = true;
     }

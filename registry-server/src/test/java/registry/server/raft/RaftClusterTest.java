@@ -432,8 +432,8 @@ class RaftClusterTest {
     }
 
     /**
-     * Writes each number exactly once, in order. Retries on the new leader if leadership changes,
-     * which can happen on an overloaded host.
+     * Writes each number from {@code from} (inclusive) to {@code to} (exclusive) exactly once.
+     * Retries on the new leader if leadership changes, which can happen on an overloaded host.
      */
     private void write(Member leader, int from, int to, int paddingBytes) {
         Member target = leader;

@@ -36,7 +36,10 @@ import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
-/** Tests {@link RaftConnections} against a peer that accepts all requests and never responds. */
+/**
+ * Tests how {@link RaftConnections} handles missing connections, failed requests and peers that
+ * leave. The peer that the tests share accepts all requests and never responds.
+ */
 class RaftConnectionsTest {
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress("127.0.0.1", 0);
 

@@ -116,8 +116,8 @@ class LeaderForwarderTest {
     }
 
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
-        // The forwarder is given a placeholder address. Callers need the real one, so return the
-        // address that the transport listens on.
+        // The forwarder's own address is only a placeholder, so this method returns the address
+        // that the transport actually listens on.
         transport.serve(
                 closeAfterTest(
                                 new LeaderForwarder(
@@ -500,7 +500,10 @@ class LeaderForwarderTest {
                 .hasMessageContaining("No cluster leader");
     }
 
-    /** A server that applies every write but loses every second response. */
+    /**
+     * A server that applies every write but reports an unknown outcome for every other one, as if
+     * the response had been lost.
+     */
     private final class LossyServer implements ServerClient {
         final AtomicInteger calls = new AtomicInteger();
 

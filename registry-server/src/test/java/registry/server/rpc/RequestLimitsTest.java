@@ -57,7 +57,10 @@ import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.txn.TxnEndpoint;
 
-/** Sends requests straight to the RPC port, as a peer that skips the agent's validation would. */
+/**
+ * Tests that a server enforces request limits itself. The requests go directly to the RPC port,
+ * which bypasses the agent's validation.
+ */
 class RequestLimitsTest {
     private static final String REGISTER = "PUT /v1/catalog/register";
     private static final int NAME = FieldLimits.MAX_NAME_LENGTH;

@@ -119,7 +119,10 @@ public final class RpcFuzzer {
         }
     }
 
-    /** Returns null if the input is malformed or encodes an error. */
+    /**
+     * Runs the decoder and returns its result, or null if the input is malformed or encodes an
+     * error.
+     */
     private static <T> T decode(Callable<T> decoder) throws Exception {
         try {
             return decoder.call();

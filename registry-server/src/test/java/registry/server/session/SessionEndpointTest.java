@@ -55,7 +55,7 @@ class SessionEndpointTest {
     /** An empty column omits the field, and {@code ''} stands for an empty list. */
     @ParameterizedTest
     @CsvSource({
-        // Checks, NodeChecks, the checks that the session depends on
+        // The columns are Checks, NodeChecks and the expected node checks of the created session.
         ",,serfHealth",
         ",c,c",
         "c,d,c d",

@@ -129,7 +129,9 @@ class RestoreUploaderTest {
     }
 
     /**
-     * Runs a restore that is interrupted at a random point, and returns whether it was committed.
+     * Runs a restore with random retries and restarts, and abandons the upload partway in about
+     * half of the calls. Asserts that the restore takes effect either completely or not at all, and
+     * returns whether it was committed.
      */
     private static boolean restoreWithInterruption(
             TestServer test, Saved saved, SplittableRandom random) throws IOException {

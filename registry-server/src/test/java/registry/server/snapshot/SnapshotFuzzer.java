@@ -16,8 +16,9 @@ import registry.server.state.State;
 import registry.server.state.StateCodec;
 
 /**
- * Fuzzes the state in a Raft snapshot and the archive of {@code snapshot restore}. Input must be
- * rejected with an {@link IOException}, or yield a state that can be written and read again.
+ * Fuzzes the readers for Raft snapshots and for the archives that {@code snapshot restore} accepts.
+ * Both must reject invalid input with an {@link IOException}. A Raft snapshot that is accepted must
+ * yield a state that can be serialized and read again.
  */
 public final class SnapshotFuzzer {
     private static final StateCodec CODEC = new StateCodec(Fsm.TABLES);

@@ -18,9 +18,10 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * A real store that can reproduce the files that a power failure would leave. It tracks how much of
- * the write-ahead log has been synced, and keeps all synced bytes but only some of the rest. It can
- * also simulate a disk that is slow, is full or ignores fsync.
+ * A RocksDB-backed store that can produce a copy of its files as a power failure would leave them.
+ * It tracks how much of the write-ahead log has been synced, so that the copy contains all synced
+ * bytes but only some of the unsynced ones. It can also simulate a disk that is slow, is full or
+ * ignores fsync.
  *
  * <p>RocksDB syncs its other files (SST files and the manifest) before relying on them, so they are
  * copied unchanged.

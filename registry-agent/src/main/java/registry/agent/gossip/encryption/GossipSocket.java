@@ -104,8 +104,9 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * Performs the handshake of an incoming connection. Also buffers the JGroups connection header,
-     * so that the transport's acceptor thread does not have to wait for the header. Blocks.
+     * Performs the handshake of an incoming connection, blocking until it completes or fails. Also
+     * buffers the JGroups connection header, so that the transport's acceptor thread does not have
+     * to wait for the header.
      *
      * @return whether the connection should be passed to the transport; false if it was rejected or
      *     was only a probe

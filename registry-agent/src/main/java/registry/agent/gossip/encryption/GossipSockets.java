@@ -25,8 +25,8 @@ import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView.ProbeResult;
 
 /**
- * The factory for gossip TCP connections. When a key is removed from the keyring, it closes the
- * connections that use that key.
+ * The factory for gossip TCP connections. When a key is removed from the keyring, the factory
+ * closes the connections that use that key after a short grace period.
  */
 public final class GossipSockets extends DefaultSocketFactory {
     private static final Logger LOG = LoggerFactory.getLogger(GossipSockets.class);
@@ -84,7 +84,8 @@ public final class GossipSockets extends DefaultSocketFactory {
     }
 
     /**
-     * Checks that the agent at an address accepts this node's encryption settings. Blocks.
+     * Checks that the agent at an address accepts this node's encryption settings by attempting a
+     * handshake. Blocks until the agent responds or the attempt fails.
      *
      * @param timeoutMillis the timeout for connecting and for each read
      * @throws HandshakeRejectedException if the agent rejects this node

@@ -6,7 +6,7 @@ import registry.agent.http.route.RouteTable;
 import registry.rpc.ServerClient;
 import registry.server.ServerRoutes;
 
-/** Registers all routes that serve cluster state from the servers. */
+/** The routes that read or modify the cluster state on the servers. */
 public final class ClusterRoutes {
     private ClusterRoutes() {}
 

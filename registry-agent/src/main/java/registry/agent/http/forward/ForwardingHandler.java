@@ -203,8 +203,8 @@ final class ForwardingHandler {
         if (cached != null && !isTooOld(cached, maxStale)) {
             return toHttpResponse(read, cached, true);
         }
-        // If the cache had a response, that response was too old. A blocking query has then
-        // already waited in the cache, so it must not wait again on the server.
+        // If the cache returned a response, it was too stale to use. In that case a blocking query
+        // has already waited in the cache, so it must not wait again on the server.
         ServerRequest request =
                 cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
         ApiResponse response = read(request, maxStale);
@@ -235,8 +235,9 @@ final class ForwardingHandler {
     }
 
     /**
-     * Returns whether the read uses the agent cache. A server does not cache its own datacenter's
-     * data, which it already has in memory.
+     * Returns whether the read uses the agent cache. Reads that request caching use it, except when
+     * a server reads its own datacenter's data, which it already has in memory. Stale reads from a
+     * remote datacenter always use the cache.
      */
     private boolean usesCache(Read read) {
         boolean isRemote = !read.request().datacenter().isEmpty();

@@ -18,7 +18,10 @@ import registry.server.health.summary.HealthSummaryEndpoint;
 
 /** The {@code /v1/health/summary} endpoint, which reports the overall health of the cluster. */
 record HealthSummaryRoutes(ForwardingHandler forwarder) {
-    /** The timeout for each attempt: first to the leader, then to any server. */
+    /**
+     * The timeout for each of the two attempts to fetch the summary. The first attempt queries the
+     * leader, and the second queries any server.
+     */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(1);
 
     void addTo(RouteTable.Builder table) {

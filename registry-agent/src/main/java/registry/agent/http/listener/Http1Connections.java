@@ -45,7 +45,8 @@ final class Http1Connections extends HttpConnectionFactory {
     private static final String HOST_PUNCTUATION = "!$%&'()*+,-.:;=[]_~";
 
     /**
-     * The limit on header fields. A parsed field takes up to 25 times as much memory as its text.
+     * The maximum number of header fields in a request. The number is limited because a parsed
+     * field takes up to 25 times as much memory as its text.
      */
     private static final int MAX_HEADER_FIELDS = 256;
 

@@ -110,7 +110,7 @@ public final class HttpListeners implements AutoCloseable {
         certificates = loaded;
         var http = new Http1Connections(http());
         var http2 = http2();
-        // No protocols are listed here. ALPN therefore offers all protocols of the connector,
+        // When the factory is given no protocol list, ALPN offers all of the connector's protocols
         // under their standard names.
         var alpn = new ALPNServerConnectionFactory();
         alpn.setDefaultProtocol(http.getProtocol());
@@ -255,8 +255,8 @@ public final class HttpListeners implements AutoCloseable {
         }
 
         /**
-         * Returns the executor. The superclass constructor calls this method before the field is
-         * initialized.
+         * Returns {@code inlineExecutor}, or the server's default executor if that field is not set
+         * yet. The superclass constructor calls this method before the field is initialized.
          */
         @Override
         public Executor getExecutor() {

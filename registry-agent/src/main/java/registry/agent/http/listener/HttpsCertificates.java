@@ -58,8 +58,8 @@ final class HttpsCertificates {
     }
 
     /**
-     * Reloads the files for new connections. If they are invalid, logs an error and keeps the
-     * current certificate.
+     * Reloads the certificate, the key and the CAs, which then apply to new connections. If the
+     * files are invalid, logs an error and keeps the current certificate.
      */
     void reload(Https config) {
         try {

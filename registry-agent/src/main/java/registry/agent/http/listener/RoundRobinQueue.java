@@ -11,8 +11,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the I/O tasks of one selector in round-robin order by client. A client with thousands of
- * ready connections gets as many turns as a client with one. Thread-safe.
+ * A queue that runs the I/O tasks of one selector in round-robin order by client. A client with
+ * thousands of ready connections gets as many turns as a client with one. This class is
+ * thread-safe.
  */
 final class RoundRobinQueue {
     /**

@@ -24,8 +24,8 @@ public interface AgentControl {
     void leave();
 
     /**
-     * Returns the statistics for {@code registry info} and for {@code Stats} in {@code
-     * /v1/agent/self}, by section.
+     * Returns the agent's statistics, grouped by section. They appear in the output of {@code
+     * registry info} and in the {@code Stats} field of {@code /v1/agent/self}.
      */
     SortedMap<String, SortedMap<String, String>> stats();
 

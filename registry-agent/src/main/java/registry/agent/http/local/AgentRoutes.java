@@ -186,8 +186,8 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
     }
 
     /**
-     * Converts a server to a WAN member, named {@code NODE.DATACENTER} and with the WAN gossip
-     * port.
+     * Converts a server to a WAN member, which is named {@code NODE.DATACENTER} and has the WAN
+     * gossip port.
      */
     private Member wanMember(Member server) {
         var tags = new TreeMap<>(server.tags());

@@ -262,8 +262,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     }
 
     /**
-     * Formats checks as Consul's Go client library does, because Consul uses that format for these
-     * endpoints.
+     * Converts checks to the JSON format of Consul's Go client library, which Consul uses for the
+     * {@code /v1/agent/health} endpoints.
      */
     private static JsonNode toClientFormat(List<HealthCheck> checks) {
         List<HealthCheck> plain =

@@ -38,8 +38,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
-        // Reject the request if ACLs are disabled. The query fails in that case, and its result is
-        // not needed.
+        // This query fails if ACLs are disabled, which rejects the request. Its result is not
+        // needed.
         query(AclEndpoint.GRANT);
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {

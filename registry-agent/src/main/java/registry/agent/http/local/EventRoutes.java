@@ -34,8 +34,9 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     private static final Duration DEFAULT_WAIT_TIME = Duration.ofMinutes(10);
 
     /**
-     * Returns whether the event's filters match this node and its services. The event is validated
-     * again because any member can send one.
+     * Returns whether the event's filters match this node and its services. Returns false for an
+     * invalid event. Received events must be validated here, because any member can broadcast an
+     * event without using the HTTP API.
      */
     static boolean matchesFilters(UserEvent event, String node, Collection<AgentService> services) {
         try {

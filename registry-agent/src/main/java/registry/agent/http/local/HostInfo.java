@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 import registry.common.os.TextFiles;
 
 /**
- * Builds the {@code /v1/agent/host} response, mostly from Linux's {@code /proc}. Field names match
- * Consul's. Unknown values are 0 or empty.
+ * The builder of the {@code /v1/agent/host} response, which reads most values from Linux's {@code
+ * /proc}. Field names match Consul's. Unknown values are 0 or empty.
  */
 final class HostInfo {
     private static final Path PROC = Path.of("/proc");

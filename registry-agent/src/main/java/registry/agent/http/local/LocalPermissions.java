@@ -51,9 +51,10 @@ record LocalPermissions(LocalState local, String node) {
     }
 
     /**
-     * Requires permission to add a check to a service or to the node.
+     * Requires write permission on the service or node that a new check will belong to. No
+     * permission is required if the service does not exist.
      *
-     * @param serviceId empty or null for a node-level check
+     * @param serviceId the ID of the service, or empty or null for a node-level check
      */
     void requireCheckOwnerWrite(ApiRequest request, @Nullable String serviceId) {
         if (serviceId == null || serviceId.isEmpty()) {

@@ -48,7 +48,10 @@ final class LogStreamBuffer {
         notifyAll();
     }
 
-    /** Removes and returns all buffered lines, blocking until there is at least one. */
+    /**
+     * Removes and returns all buffered lines, blocking until there is at least one. If lines were
+     * dropped since the previous call, a warning with their count is appended.
+     */
     synchronized byte[] take() throws InterruptedException {
         while (lines.isEmpty()) {
             wait();

@@ -56,7 +56,10 @@ record MonitorRoutes(AgentControl control, String node) {
         return ApiResponse.empty(200).withContentType(ApiResponse.TEXT).withContent(log);
     }
 
-    /** Checks the token again, because its permission may be revoked while the stream is open. */
+    /**
+     * Returns whether the request's token still has permission to read the log. The permission can
+     * be revoked while the stream is open.
+     */
     private boolean mayRead(ApiRequest request) {
         try {
             PERMISSION.check(request, node);

@@ -31,7 +31,10 @@ final class UiRoutes {
         }
     }
 
-    /** Builds the document on first use, so that it does not slow down the agent's startup. */
+    /**
+     * Returns the UI document. It is built on first use, so that building it does not slow down the
+     * agent's startup.
+     */
     private synchronized UiDocument document() {
         if (document == null) {
             document = UiDocument.build(config);

@@ -282,10 +282,11 @@ public final class AclCache {
     }
 
     /**
-     * Returns whether a secret belongs to an existing token other than the anonymous token. Blocks
-     * while the token is resolved.
+     * Returns whether a secret belongs to an existing token other than the anonymous token. If the
+     * token is not cached, blocks until it has been resolved.
      *
-     * @throws ApiException if the servers are unreachable
+     * @throws ApiException if the token cannot be resolved, for example because the servers are
+     *     unreachable
      */
     public boolean authenticates(String secret) {
         try {
@@ -397,7 +398,14 @@ public final class AclCache {
             tokens.remove(secret, this);
         }
 
-        /** Handles a failed refresh and returns whether the token stays cached. */
+        /**
+         * Updates the token's state after a failed refresh, and returns whether the token stays
+         * cached.
+         *
+         * <p>The token stays cached if the servers have ACLs disabled, and is dropped if they
+         * reject it. Any other error marks the servers as unreachable. The token then stays cached
+         * only if it already has permissions or the down policy is {@code allow}.
+         */
         private boolean handleRefreshFailure(ApiException error) {
             if (error.kind() == ApiException.Kind.ACL_DISABLED) {
                 // This agent enforces ACLs, but the leader has not yet been restarted with ACLs

@@ -3,7 +3,7 @@ package registry.agent.http.route;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** The parser of the ACL token in the URL parameters and headers of an HTTP request. */
+/** A parser that extracts the ACL token from the query parameters or headers of an HTTP request. */
 public final class RequestTokenParser {
     private static final String BEARER = "Bearer ";
 

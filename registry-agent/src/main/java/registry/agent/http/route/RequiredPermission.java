@@ -52,11 +52,12 @@ public final class RequiredPermission {
     }
 
     /**
-     * Enforces the permission if this agent is responsible for it. The token must already be
-     * loaded.
+     * Verifies that the request's token has this permission. The token must already be loaded. Does
+     * nothing for {@code NONE} and {@code SERVERS}. For {@code HANDLER}, only verifies that the
+     * token is valid.
      *
      * @param node the name of this agent's node
-     * @throws registry.api.ApiException FORBIDDEN if the token lacks the permission
+     * @throws registry.api.ApiException FORBIDDEN if the token is invalid or lacks the permission
      */
     public void check(ApiRequest request, String node) {
         if (!isLocal()) {

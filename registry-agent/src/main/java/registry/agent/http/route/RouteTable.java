@@ -18,7 +18,10 @@ import registry.rpc.RouteFlag;
 public final class RouteTable {
     private static final List<String> METHOD_ORDER = List.of("GET", "POST", "PUT", "DELETE");
 
-    /** The routes of one path by method, and the value of the {@code Allow} header for them. */
+    /**
+     * The routes that share a path, keyed by HTTP method, and the {@code Allow} header value for
+     * that path.
+     */
     public record Resource(String path, Map<String, Route> byMethod, String allow) {
         private boolean matchesWildcard(String requested) {
             int star = path.indexOf('*');

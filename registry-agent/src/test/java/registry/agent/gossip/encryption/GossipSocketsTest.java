@@ -194,7 +194,10 @@ class GossipSocketsTest {
                 .array();
     }
 
-    /** Returns whether the peer closes the connection. */
+    /**
+     * Reads one byte from the socket and returns whether the peer has closed or reset the
+     * connection. Returns false if data arrives or the read times out.
+     */
     private static boolean isClosedByPeer(Socket socket) {
         try {
             return socket.getInputStream().read() < 0;
@@ -346,8 +349,8 @@ class GossipSocketsTest {
     }
 
     /**
-     * If a peer stops reading, writes to that peer must not block. They must fail once the send
-     * queue is full.
+     * If a peer stops reading, writes to that peer must fail once the send queue is full, instead
+     * of blocking.
      */
     @Test
     void closesConnectionWhenPeerDoesNotRead() throws Exception {

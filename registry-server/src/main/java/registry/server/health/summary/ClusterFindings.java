@@ -11,7 +11,8 @@ import registry.rpc.acl.Resource;
 import registry.rpc.membership.MembershipView.Peer;
 
 /**
- * Reports gossip members that belong to another cluster, with the commands that fix the problem.
+ * The health summary findings about gossip members that belong to another cluster. Each finding
+ * includes the commands that fix the problem.
  */
 final class ClusterFindings {
     private static final int MAX_NAMES = 5;

@@ -15,9 +15,10 @@ import registry.server.catalog.Instance;
 import registry.server.state.Keys;
 
 /**
- * The past periods in which checks were not passing, derived from the health history. A check knows
- * only when it entered its current status. These periods show whether an instance was already
- * failing before that time, because of a check that has since recovered or been removed.
+ * The past periods in which checks were not passing, derived from the health history. A check
+ * stores only the time at which it entered its current status. These periods show whether an
+ * instance was already failing before that time, because of a check that has since recovered or
+ * been removed.
  *
  * <p>A period is known only if the history contains both its start and its end.
  */
@@ -33,7 +34,8 @@ final class FailureHistory {
         for (HealthChange change : changes) {
             String owner = ownerKey(change.node(), change.serviceId());
             if (removesInstanceOrNode(change)) {
-                // The checks are removed too, but the history has no entries for that.
+                // Removing an instance or a node also removes its checks, but the history has no
+                // separate entries for those checks.
                 lastChangesByOwner.remove(owner);
             } else if (!change.checkId().isEmpty()) {
                 HealthChange previous =

@@ -137,7 +137,10 @@ final class HealthEvaluator {
      */
     private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
 
-    /** Created on first use, because it is not needed while all services are healthy. */
+    /**
+     * The past failures of checks. This field is initialized on first use, because it is not needed
+     * while all services are healthy.
+     */
     private @Nullable FailureHistory failureHistory;
 
     /**
@@ -245,7 +248,10 @@ final class HealthEvaluator {
                 servers.hasLeader() ? Math.max(0, healthyServers - quorum) : 0);
     }
 
-    /** Returns the fraction of instances that are healthy, or 0 if requests are failing. */
+    /**
+     * Returns the fraction of a service's instances that are healthy, or 0 if HAProxy reports
+     * failing requests for the service.
+     */
     private double healthyFraction(Finding problem) {
         return failingRequests.containsKey(problem.name())
                 ? 0
@@ -275,9 +281,9 @@ final class HealthEvaluator {
     }
 
     /**
-     * The effect of a check on the instances that it applies to, in increasing order of precedence.
-     * For example, an unreachable node takes precedence because it makes all other check results
-     * irrelevant.
+     * The effect of a check on the instances that it applies to. The constants are declared in
+     * increasing order of precedence. {@code UNREACHABLE} is last, because all other check results
+     * are irrelevant when the node is unreachable.
      */
     enum CheckSeverity {
         NONE,

@@ -22,7 +22,7 @@ import registry.server.health.summary.HealthEvaluator.Absence;
 import registry.server.health.summary.HealthEvaluator.CheckSeverity;
 import registry.server.health.summary.HealthEvaluator.Servers;
 
-/** Builds the messages of the health summary, which the web UI, the CLI and the log all show. */
+/** The messages of the health summary, which the web UI, the CLI and the log all show. */
 final class HealthMessages {
     private static final int MAX_NAMES = 4;
     private static final String SHOW_AGENT_LOG = "journalctl -u registry";
@@ -75,8 +75,9 @@ final class HealthMessages {
     }
 
     /**
-     * Returns the headline of the summary. If the most severe problem is the health of a service,
-     * the headline names the services in that state. Otherwise it is the message of that problem.
+     * Returns the headline of the summary. If the most severe problem concerns a service, the
+     * headline names all services that are in the same state. Otherwise, the headline is the
+     * message of that problem, or states that no problems were found.
      *
      * @param problems sorted from most to least severe
      * @param complete false if ACLs hid some of the data from the caller
@@ -135,11 +136,11 @@ final class HealthMessages {
     }
 
     /**
-     * Describes a node and its effect on services.
+     * Describes a node's problem and its effect on services.
      *
      * @param check the worst check of the node
-     * @param down the node's services that have no usable instance left
-     * @param reduced the node's services that still have usable instances
+     * @param down the affected services that have no usable instance left
+     * @param reduced the affected services that have fewer healthy instances but are not down
      */
     static String node(
             String name,
@@ -213,7 +214,10 @@ final class HealthMessages {
                 .formatted(availability, SHOW_AGENT_LOG);
     }
 
-    /** Returns a sentence such as "Servers s1 and s2 are unreachable". */
+    /**
+     * Returns one sentence for each reason why servers are unavailable, such as "Servers s1 and s2
+     * are unreachable".
+     */
     private static String unavailableServers(Servers servers) {
         List<String> sentences = new ArrayList<>();
         namesByReason(servers)

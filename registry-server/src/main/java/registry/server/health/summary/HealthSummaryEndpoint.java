@@ -87,8 +87,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private volatile SortedMap<String, Absent> missingVoters = new TreeMap<>();
 
     /**
-     * The time of the first evaluation as the current leader, or null if this server is not the
-     * leader.
+     * The time at which this server first evaluated the cluster's health after becoming the leader,
+     * or null if it is not the leader.
      */
     private volatile @Nullable Instant leaderSince;
 
@@ -132,7 +132,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     }
 
     /**
-     * Handles {@code GET /v1/health/summary}. The result covers only data that the caller may read.
+     * Plans the query that returns the health summary for {@code GET /v1/health/summary}. The
+     * summary covers only data that the caller may read.
      */
     ReadPlan summary(ServerRequest request) {
         String service = request.first("service");

@@ -20,7 +20,7 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.Peer;
 
 /**
- * Reports the problems that agents publish through gossip: expiring certificates, failed
+ * The health summary findings that agents publish through gossip: expiring certificates, failed
  * registrations, and warnings about their hosts.
  */
 final class MemberFindings {
@@ -77,8 +77,8 @@ final class MemberFindings {
     }
 
     /**
-     * Parses a validity period of the form START/END. Returns an empty stream if the member has not
-     * published a valid one.
+     * Parses a certificate's validity period, which a member publishes in the form START/END.
+     * Returns an empty stream if the period is missing or malformed.
      */
     private static Stream<Expiry> expiry(Peer member, String fact) {
         String[] times = member.facts().getOrDefault(fact, "").split("/", 2);

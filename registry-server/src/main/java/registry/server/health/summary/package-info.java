@@ -1,4 +1,4 @@
-/** Computes the health summary that the web UI, the CLI, the metrics and the log report. */
+/** The cluster health summary, which is shown in the web UI, the CLI, the metrics and the log. */
 @NullMarked
 package registry.server.health.summary;
 

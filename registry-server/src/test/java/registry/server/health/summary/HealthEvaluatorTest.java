@@ -172,7 +172,10 @@ class HealthEvaluatorTest {
                 .isEqualTo(new HealthSummary.Totals(0, 0, 0, voters, voters - failed, tolerance));
     }
 
-    /** Registers a check of a service or, for an empty service name, the node's serfHealth. */
+    /**
+     * Registers a check for the given service, or the node's {@code serfHealth} check if {@code
+     * service} is empty.
+     */
     private void registerCheck(String node, String service, String status, String since) {
         String checkId = service.isEmpty() ? "serfHealth" : "check:" + service;
         String instance = service.isEmpty() ? "null" : "{\"Service\": \"" + service + "\"}";
