@@ -92,6 +92,7 @@ final class HaproxyController implements AutoCloseable {
         reconciler = new Reconciler(config, desired, worker, reloader, process, board, notifier);
         catalogWatches = new CatalogWatches(desired, reconciler::wake);
         publisher = new ReportPublisher(dataDir, catalogWatches::clients, board::latest);
+        board.onChange(publisher::onReportChanged);
         removed =
                 new RemovedServices(config, desired, MasterCli.of(masterSocket), this::applyConfig);
         published =

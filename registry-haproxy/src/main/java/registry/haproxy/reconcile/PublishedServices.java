@@ -136,6 +136,7 @@ public final class PublishedServices implements Runnable {
     /** Applies a reloaded configuration, and retries the services that HAProxy rejected. */
     public synchronized void updateConfig(ControllerConfig next) {
         baseConfig = next;
+        notifyAll();
         rejected.clear();
         serve(validatedConfig());
     }
@@ -145,12 +146,20 @@ public final class PublishedServices implements Runnable {
     public void run() {
         try {
             while (true) {
+                awaitPublishRules();
                 failing = !poll();
                 long wait = rateLimitDebtUntil - System.nanoTime() - 20 * CHANGE_INTERVAL_NANOS;
                 Thread.sleep(Duration.ofNanos(Math.max(MIN_POLL_INTERVAL_NANOS, wait)));
             }
         } catch (InterruptedException e) {
             // The controller is stopping.
+        }
+    }
+
+    /** Blocks while the configuration has no publish rules. */
+    private synchronized void awaitPublishRules() throws InterruptedException {
+        while (baseConfig.publish().isEmpty()) {
+            wait();
         }
     }
 

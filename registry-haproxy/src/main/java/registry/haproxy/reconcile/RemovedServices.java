@@ -230,6 +230,7 @@ public final class RemovedServices implements Runnable {
     public void run() {
         try {
             while (true) {
+                awaitRemovedService();
                 Thread.sleep(EXPIRY_INTERVAL);
                 try {
                     dropDrained();
@@ -242,6 +243,13 @@ public final class RemovedServices implements Runnable {
             }
         } catch (InterruptedException e) {
             // The process is stopping.
+        }
+    }
+
+    /** Blocks until there is a removed service. */
+    private synchronized void awaitRemovedService() throws InterruptedException {
+        while (served.stream().noneMatch(ServiceConfig::removed)) {
+            wait();
         }
     }
 
@@ -284,6 +292,7 @@ public final class RemovedServices implements Runnable {
     private void serve(List<ServiceConfig> removed) {
         ControllerConfig config = extended(removed);
         served = config.services();
+        notifyAll();
         drainingSince.keySet().retainAll(keys(removed));
         onChange.accept(config);
         try {

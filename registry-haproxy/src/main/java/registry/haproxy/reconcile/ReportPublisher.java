@@ -11,6 +11,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,6 +60,7 @@ public final class ReportPublisher implements Runnable {
     private final Path dataDir;
     private final Supplier<List<RegistryClient>> agents;
     private final Supplier<JsonNode> report;
+    private final Semaphore changes = new Semaphore(0);
 
     /** The session ID, or empty if there is no session. */
     private String session = "";
@@ -96,11 +99,22 @@ public final class ReportPublisher implements Runnable {
     public void run() {
         try {
             while (true) {
-                Thread.sleep(publish() ? PUBLISH_INTERVAL : RETRY_DELAY);
+                changes.drainPermits();
+                boolean succeeded = publish();
+                Thread.sleep(succeeded ? PUBLISH_INTERVAL : RETRY_DELAY);
+                if (succeeded) {
+                    long untilRenewal = renewedAt + RENEW_INTERVAL_NANOS - System.nanoTime();
+                    changes.tryAcquire(untilRenewal, TimeUnit.NANOSECONDS);
+                }
             }
         } catch (InterruptedException e) {
             // The controller is stopping.
         }
+    }
+
+    /** Signals that the report has changed. Does not block, and may be called on any thread. */
+    public void onReportChanged() {
+        changes.release();
     }
 
     private boolean publish() throws InterruptedException {
@@ -133,7 +147,7 @@ public final class ReportPublisher implements Runnable {
             }
             renewedAt = System.nanoTime();
             published = Json.mapper().createObjectNode();
-        } else if (System.nanoTime() - renewedAt > RENEW_INTERVAL_NANOS) {
+        } else if (System.nanoTime() - renewedAt >= RENEW_INTERVAL_NANOS) {
             put(agent, "/v1/session/renew/" + session, new byte[0]);
             renewedAt = System.nanoTime();
             if (!Arrays.equals(agent.get(key() + "?raw", REQUEST_TIMEOUT).body(), written)) {

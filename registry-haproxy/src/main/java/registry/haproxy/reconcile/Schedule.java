@@ -21,6 +21,7 @@ final class Schedule {
     /** The delay between passes while a start, a reload or a multi-step change is in progress. */
     static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
+    private static final Duration IDLE_FULL_PASS_INTERVAL = Duration.ofSeconds(5);
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(3);
 
     /**
@@ -140,7 +141,7 @@ final class Schedule {
      * idle. Call this after a full pass that changed nothing.
      */
     void scheduleRegularFullPass() {
-        scheduleFullPass(isIdle() ? MAX_POLL_INTERVAL : FULL_PASS_INTERVAL);
+        scheduleFullPass(isIdle() ? IDLE_FULL_PASS_INTERVAL : FULL_PASS_INTERVAL);
     }
 
     void scheduleFullPassSoon() {

@@ -34,6 +34,7 @@ public final class StatusBoard {
     private static final String FILE = "status.json";
 
     private final Path file;
+    private volatile Runnable listener = () -> {};
     private final ObjectNode state =
             Json.mapper()
                     .createObjectNode()
@@ -99,6 +100,11 @@ public final class StatusBoard {
         return latest;
     }
 
+    /** Sets the listener that runs after each change of {@link #latest}. It must not block. */
+    public void onChange(Runnable listener) {
+        this.listener = listener;
+    }
+
     /**
      * Updates the report, and returns whether it has changed.
      *
@@ -142,6 +148,7 @@ public final class StatusBoard {
             return false;
         }
         latest = state.deepCopy();
+        listener.run();
         return true;
     }
 
