@@ -446,13 +446,13 @@ class ExtremeValuesTest {
                         op = Json.read(json.object(type).getBytes(UTF_8), type);
                     } catch (UncheckedIOException e) {
                         continue; // Skip JSON that cannot be decoded, because a number is out of
-                                  // range or a required field is null.
+                        // range or a required field is null.
                     }
                     if (op instanceof FeatureLevelOp.Raise(int level)
                             && level > Features.SUPPORTED_LEVEL) {
                         neverApplied.remove(type);
                         continue; // Skip this command, because raising the feature level above the
-                                  // supported level halts the server.
+                        // supported level halts the server.
                     }
                     boolean deduplicated = !firstPass && i % 3 == 0;
                     RequestId id = deduplicated ? new RequestId("client", ++number, number) : null;
