@@ -148,8 +148,7 @@ public final class Main {
     }
 
     /**
-     * Returns the action for a command whose Consul feature is not supported. The action sends the
-     * same API request as a supported command would, so that the user sees the agent's error. If
+     * Returns the action for a command whose Consul feature is not supported. The action still sends the command's API request, so that the user sees the agent's error. If
      * the request succeeds, the action prints the returned entries.
      *
      * @param required the name of a required flag, or "" if there is none

@@ -82,7 +82,7 @@ public record CheckKind(
     Check checkFor(CheckDefinition definition) {
         if (check == null) {
             throw new IllegalArgumentException(
-                    "check \"%s\" of type \"%s\" has no interval".formatted(definition.id(), type));
+                    "check \"%s\" has type \"%s\", which the check scheduler cannot run".formatted(definition.id(), type));
         }
         return Json.mapper().convertValue(definition.kindMembers(), check);
     }

@@ -79,7 +79,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                         "Handler type '" + handler + "' not recognized"),
                 rule(
                         isHttp && !url.matches("https?://.*"),
-                        "Requires 'path' to be set to an http or https URL in http_handler_config"));
+                        "Requires 'path' to be set: http_handler_config.path must be an http or https URL"));
     }
 
     /** Returns whether the watch has a script or HTTP handler. */

@@ -257,9 +257,7 @@ class FailureDetector {
     }
 
     /**
-     * Emits a {@code HeartbeatsMissing} action that names a neighbor whose heartbeats are missing,
-     * or null if there is none. If there are several such neighbors, a server is preferred. Does
-     * nothing if the result is the same as last time.
+     * Emits a {@code HeartbeatsMissing} action when the neighbor to report changes. The action names a neighbor whose heartbeats are missing, preferably a server. Its neighbor is null if no heartbeats are missing.
      */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =

@@ -202,7 +202,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                         || !canReadKnownInstances(client))) {
             throw new IOException(
                     "the ACL token lacks read permission for the service or its nodes, or the "
-                            + "permission check failed; grant service:read and node:read");
+                            + "agent could not verify the token's permissions; grant service:read and node:read");
         }
         if (failures > 0) {
             LOG.info("service query recovered: service={} agent={}", service.key(), client.agent());

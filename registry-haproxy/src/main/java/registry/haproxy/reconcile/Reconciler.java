@@ -146,8 +146,7 @@ public final class Reconciler implements Runnable {
     private long serversFingerprint;
 
     /**
-     * Whether the next full pass must run soon to continue a change that takes several passes.
-     * Examples are freeing slots and a writer handover.
+     * Whether the next full pass must run soon because slots are being freed or a writer handover is pending. Both changes take several passes.
      */
     private boolean needsPassSoon;
 

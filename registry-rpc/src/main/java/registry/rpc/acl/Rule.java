@@ -135,7 +135,7 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
             AccessLevel access = AccessLevel.of(keyword).orElse(null);
             if (access == null || access == AccessLevel.LIST && resource != Resource.KEY) {
                 throw ApiException.rejected(
-                        "Invalid %s policy: \"%s\"%s, expected read, write%s or deny",
+                        "Invalid %s policy: \"%s\"%s; expected read, write%s or deny",
                         resource,
                         keyword,
                         resource.isNamed() ? " for \"" + name + '"' : "",

@@ -81,7 +81,7 @@ public final class RowBackups implements AutoCloseable {
             stream.write(record);
             size += record.length;
         } catch (IOException e) {
-            log.warn("failed to write recovery file: file={} error=\"{}\"", file, e.toString());
+            log.warn("failed to write backup of local database rows: file={} error=\"{}\"", file, e.toString());
             // The failed write may have left a partial record. Close the file, so that the next
             // write reopens it and removes any such record.
             close();
@@ -101,7 +101,7 @@ public final class RowBackups implements AutoCloseable {
             DurableFiles.syncDirectory(directory);
             DurableFiles.syncDirectory(dataDir);
         } catch (IOException e) {
-            log.warn("failed to sync recovery file: file={} error=\"{}\"", file, e.toString());
+            log.warn("failed to sync backup of local database rows: file={} error=\"{}\"", file, e.toString());
         }
     }
 
@@ -114,7 +114,7 @@ public final class RowBackups implements AutoCloseable {
         try {
             readInto(stale);
         } catch (IOException e) {
-            log.warn("failed to read recovery file: file={} error=\"{}\"", file, e.toString());
+            log.warn("failed to read backup of local database rows: file={} error=\"{}\"", file, e.toString());
         }
         for (Row row : rows) {
             String name = name(family, row.key());
@@ -187,7 +187,7 @@ public final class RowBackups implements AutoCloseable {
      */
     private boolean readRecord(ByteBuffer in, Map<String, byte[]> backups) {
         if (in.remaining() < HEADER_BYTES || in.getInt() != checksum(in.slice())) {
-            log.warn("skipping damaged record in recovery file: file={}", file);
+            log.warn("skipping damaged record in the backup of local database rows: file={}", file);
             return false;
         }
         int length = in.getInt();
