@@ -10,8 +10,8 @@ info:
 
     A path parameter at the end of a path can contain slashes. Request bodies are parsed as JSON regardless of their
     `Content-Type`. Field names are case-insensitive, and unknown fields are rejected. Errors are returned as plain
-    text. Every path returns 405 for `HEAD`, and 200 with an `Allow` header for `OPTIONS`. A name, value or parameter
-    that exceeds a limit is rejected with 400.
+    text. Every path returns 405 for `HEAD`, and 200 with an `Allow` header for `OPTIONS`. A request is rejected with
+    400 if a name, value or parameter exceeds its limit.
 
     When ACLs are enabled, send a token in the `X-Consul-Token` header, as a bearer token, or in the `token` query
     parameter. A request without a token uses the agent's default token or the anonymous token. Endpoints that return
@@ -76,8 +76,9 @@ paths:
       summary: Register a node, service or check
       description: |-
         Writes a node and, optionally, a service instance and checks directly to the catalog in one atomic operation.
-        Use it for external services. On a node that runs an agent, use `PUT /v1/agent/service/register` instead.
-        An agent removes any service or check from its node's catalog entry unless it was registered through that agent.
+        Use this endpoint for external services. On a node that runs an agent, use `PUT /v1/agent/service/register`
+        instead.
+        If you register a service or check for such a node directly in the catalog, the node's agent removes it.
 
         Required ACL: `node:write`; `service:write` to register a service or a service check.
       parameters:
@@ -104,7 +105,8 @@ paths:
       tags: [catalog]
       summary: Deregister a node, service or check
       description: |-
-        Removes the service instance or check that the body names. Without `ServiceID` and `CheckID`, removes the node
+        Removes the service instance or check that the body names. If the body has neither `ServiceID` nor `CheckID`,
+        removes the node
         with all of its services and checks.
 
         Required ACL: `node:write`.
@@ -285,8 +287,8 @@ paths:
       tags: [catalog]
       summary: Read a node and its services
       description: |-
-        Returns the node and a map of its services by ID, or `null` for an unknown node. The path accepts a node name,
-        a node ID, or a unique prefix of a node ID with at least eight characters.
+        Returns the node and a map of its services by ID, or `null` for an unknown node. The path accepts a node name, a
+        node ID, or a unique prefix of a node ID. A prefix must be at least eight characters long.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -597,8 +599,8 @@ paths:
       summary: Read the cluster health summary
       description: |-
         Not in Consul. Returns the overall state of the cluster and its current problems, most severe first. The web
-        UI and `registry status` display this summary. It includes only what the token may read. The request never
-        blocks; without a leader, it returns the last known state.
+        UI and `registry status` display this summary. The summary includes only data that the token may read. The
+        request never blocks. If the cluster has no leader, the response shows the last known state.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -621,8 +623,9 @@ paths:
       tags: [health]
       summary: List recent health changes
       description: |-
-        Not in Consul. Returns check status changes, service registrations and deregistrations, and node failures and
-        recoveries, newest first. The servers keep the last 100 changes of each check and 20,000 changes in total.
+        Not in Consul. Returns recent changes, newest first. A change is recorded when a check changes status, when a
+        service is registered or deregistered, and when a node fails or recovers. The servers keep the last 100 changes
+        of each check and 20,000 changes in total.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -682,7 +685,8 @@ paths:
       tags: [health]
       summary: List service instances with their health
       description: |-
-        Returns one entry per instance, which contains the instance, its node, its service checks and its node's checks.
+        Returns one entry per instance. Each entry contains the instance, its node, its service checks and its node's
+        checks.
         Add `?passing` to return only healthy
         instances.
 
@@ -789,7 +793,8 @@ paths:
       tags: [kv]
       summary: Read a key or prefix
       description: |-
-        Returns a list with one entry, the requested key. With `recurse`, returns all keys under the prefix. With `keys`, returns
+        Returns a list that contains only the entry for the requested key. With `recurse`, returns all keys under the
+        prefix. With `keys`, returns
         only the key names. With `raw`, returns the value itself as `text/plain`.
 
         Required ACL: `key:read`; `key:list` for `recurse` and `keys` if `acl.enable_key_list_policy` is set.
@@ -907,7 +912,8 @@ paths:
       tags: [agent]
       summary: Check readiness
       description: |-
-        Reports whether the agent is ready, for readiness probes. A server is ready when it is a voter and knows the leader.
+        Reports whether the agent is ready. Use this endpoint for readiness probes. A server is ready when it is a voter
+        and knows the leader.
         The server must also have caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
         server that knows the leader. No token is required. Not in Consul.
       responses:
@@ -1238,7 +1244,7 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The status is passing.
+          description: The aggregated status is `passing`.
           headers:
             X-Consul-Reason:
               description: The aggregated status, or an error message.
@@ -1261,7 +1267,7 @@ paths:
             text/plain:
               schema: {type: string}
         '429':
-          description: The status is warning.
+          description: The aggregated status is `warning`.
           headers:
             X-Consul-Reason:
               description: The aggregated status, or an error message.
@@ -1273,7 +1279,7 @@ paths:
               schema: {type: string}
         '500': {$ref: '#/components/responses/ServerError'}
         '503':
-          description: The status is critical, or the service is in maintenance mode.
+          description: The aggregated status is `critical`, or the service is in maintenance mode.
           headers:
             X-Consul-Reason:
               description: The aggregated status, or an error message.
@@ -1299,7 +1305,7 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The status is passing.
+          description: The aggregated status is `passing`.
           headers:
             X-Consul-Reason:
               description: The aggregated status, or an error message.
@@ -1322,7 +1328,7 @@ paths:
             text/plain:
               schema: {type: string}
         '429':
-          description: The status is warning.
+          description: The aggregated status is `warning`.
           headers:
             X-Consul-Reason:
               description: The aggregated status, or an error message.
@@ -1334,7 +1340,7 @@ paths:
               schema: {type: string}
         '500': {$ref: '#/components/responses/ServerError'}
         '503':
-          description: The status is critical, or the service is in maintenance mode.
+          description: The aggregated status is `critical`, or the service is in maintenance mode.
           headers:
             X-Consul-Reason:
               description: The aggregated status, or an error message.
@@ -1920,7 +1926,8 @@ paths:
       tags: [txn]
       summary: Run a transaction
       description: |-
-        Applies up to 128 operations atomically. If a transaction contains a write, its results are limited to 1 MiB. A
+        Applies up to 128 operations atomically. If a transaction contains a write, the total size of its results is
+        limited to 1 MiB. A
         read-only transaction is handled as a read: it supports `stale` and `consistent` and is not written to the
         Raft log.
 
@@ -1981,8 +1988,8 @@ paths:
       summary: Restore a snapshot
       description: |-
         Verifies the archive and then atomically replaces the entire replicated state. All indexes increase, so every
-        blocking query returns. Consul snapshots are also accepted; the response then lists what was imported and what
-        was skipped.
+        blocking query returns. The archive can be up to 512 MiB in size. Consul snapshots are also accepted. For a
+        Consul snapshot, the response lists the imported and skipped entries.
 
         Required ACL: `acl:write`.
       parameters:
@@ -2413,7 +2420,7 @@ paths:
       operationId: aclBootstrap
       tags: [acl]
       summary: Bootstrap the ACL system
-      description: Creates the first management token. Later requests are denied until the bootstrap is reset.
+      description: Creates the first management token. Further requests to this endpoint are denied until you reset the ACL bootstrap.
       requestBody:
         content:
           application/json:
@@ -2871,7 +2878,8 @@ paths:
       tags: [acl]
       summary: List recent ACL denials
       description: |-
-        Not in Consul. Returns the requests that were denied, and those that `default_policy = "deny"` would have denied.
+        Not in Consul. Returns the requests that ACLs denied. Also returns allowed requests that would have been denied
+        with `default_policy = "deny"`.
         The list combines the denials that the leader and this agent have recorded. Denials are not kept across a restart.
 
         Required ACL: `acl:read`.
@@ -2899,7 +2907,7 @@ paths:
       tags: [acl]
       summary: List auth methods
       description: |-
-        The entries omit `Config`.
+        Returns the auth methods without their `Config` field.
 
         Required ACL: `acl:read`.
       responses:
@@ -2985,7 +2993,8 @@ paths:
       tags: [acl]
       summary: Delete an auth method
       description: |-
-        Also deletes its binding rules and all tokens that were created by logging in with it. Returns `true` even if the auth method does not exist.
+        Deletes the auth method, its binding rules, and all tokens that it issued. Returns `true` even if the auth
+        method does not exist.
 
         Required ACL: `acl:write`.
       responses:
@@ -3405,7 +3414,8 @@ paths:
       tags: [unsupported]
       summary: List configuration entries
       description: |-
-        Returns an empty list for a kind and 404 for a named entry, because configuration entries are not supported.
+        Configuration entries are not supported. Listing the entries of a kind returns an empty list, and reading an
+        entry by name returns 404.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
@@ -3560,16 +3570,16 @@ components:
       name: wait
       in: query
       description: |-
-        Maximum duration of a blocking query, such as `10s`. It is capped at `max_query_time` (10 minutes by default),
-        and up to one sixteenth of the duration is added as jitter.
+        Maximum duration of a blocking query, such as `10s`. The duration is capped at `max_query_time` (10 minutes by
+        default). A random delay of up to one sixteenth of the duration is then added as jitter.
       schema: {type: string, default: 5m}
     stale:
       name: stale
       in: query
       allowEmptyValue: true
       description: |-
-        Allows any server to respond, so the result can be stale. After a server starts, it serves these reads only
-        when it has caught up with a leader.
+        Allows any server to respond, so the result can be stale. A server that has just started does not serve stale
+        reads until it has caught up with a leader.
       schema: {type: string}
     consistent:
       name: consistent
@@ -3599,7 +3609,7 @@ components:
       name: pretty
       in: query
       allowEmptyValue: true
-      description: Indents the JSON response. The value is ignored.
+      description: Indents the JSON response. The value of the parameter is ignored.
       schema: {type: string}
     near:
       name: near
@@ -3639,7 +3649,7 @@ components:
     separator:
       name: separator
       in: query
-      description: With `keys`, lists names only up to the first occurrence of this separator after the prefix.
+      description: With `keys`, truncates each key name at the first occurrence of this separator after the prefix. The separator itself is kept.
       schema: {type: string}
     raw:
       name: raw
@@ -3747,7 +3757,7 @@ components:
         text/plain:
           schema: {type: string}
     TooLarge:
-      description: The request body exceeds the size limit.
+      description: The request body exceeds its size limit. By default, the limit is 512 KiB for a KV value, 1 MiB for a transaction, and 2 MiB for any other JSON body. The limit for a snapshot is 512 MiB.
       content:
         text/plain:
           schema: {type: string}
@@ -3858,7 +3868,7 @@ components:
         Type: {type: string, description: Must be `jwt`.}
         DisplayName: {type: string}
         Description: {type: string, description: A human-readable description.}
-        MaxTokenTTL: {type: string, description: 'Lifetime of the tokens, from `1m` to `24h`. By default, they do not expire.'}
+        MaxTokenTTL: {type: string, description: 'Lifetime of the tokens that the auth method issues, from `1m` to `24h`. By default, the tokens do not expire.'}
         TokenLocality: {type: string, description: 'Scope of the issued tokens, either `local` (the default) or `global`. `global` is allowed only in the primary datacenter.'}
         Config: {$ref: '#/components/schemas/AclJwtConfig'}
         CreateIndex: {type: integer, description: Raft index at which the object was created.}
@@ -3876,7 +3886,7 @@ components:
         JWTSupportedAlgs:
           type: array
           items: {type: string}
-          description: Signature algorithms to accept. The RS, PS and ES families are supported, each with 256, 384 or 512 bits. The default is `RS256`.
+          description: Signature algorithms to accept. The RS, PS and ES families are supported, each with SHA-256, SHA-384 or SHA-512. The default is `RS256`.
         BoundIssuer: {type: string, description: Required value of the claim `iss`.}
         BoundAudiences:
           type: array
@@ -3892,7 +3902,7 @@ components:
           description: Makes list claims available to selectors. Each key is a claim name or a JSON pointer. Each value is the NAME by which selectors refer to the claim, as in `list.NAME`.
         ExpirationLeeway: {type: string, description: 'If a JWT has no `exp` claim, it expires this long after the later of `iat` and `nbf`. The default is `150s`.'}
         NotBeforeLeeway: {type: string, description: 'If a JWT has neither an `nbf` nor an `iat` claim, it becomes valid this long before `exp`. The default is `150s`.'}
-        ClockSkewLeeway: {type: string, description: Tolerated clock difference. The default is `60s`. A negative value disables it.}
+        ClockSkewLeeway: {type: string, description: Clock skew that is tolerated when the time claims of a JWT are validated. The default is `60s`. A negative value allows no skew.}
     AclBindingRule:
       type: object
       description: A rule that grants permissions to clients that log in with an auth method.
@@ -3900,9 +3910,9 @@ components:
         ID: {type: string}
         Description: {type: string, description: A human-readable description.}
         AuthMethod: {type: string, description: Name of the auth method. Cannot be changed.}
-        Selector: {type: string, description: Filter expression on `value` and `list`. An empty selector matches every login.}
+        Selector: {type: string, description: Filter expression that a login must match. It can refer to mapped JWT claims as `value.NAME` and `list.NAME`. An empty selector matches every login.}
         BindType: {type: string, description: '`service`, `node`, `role`, `policy` or `templated-policy`.'}
-        BindName: {type: string, description: 'Name of the identity, role or policy to attach to the token. `${value.NAME}` is replaced with the lowercase value of the JWT claim that the auth method maps to NAME.'}
+        BindName: {type: string, description: 'Name of the identity, role or policy to attach to the token. `${value.NAME}` is replaced with the value of the JWT claim that the auth method maps to NAME. The value is converted to lowercase.'}
         BindVars:
           type: object
           description: Variables of a templated policy. They accept the same placeholders as `BindName`.
@@ -3961,7 +3971,7 @@ components:
         Allow: {type: boolean, description: Whether the token has the permission. Present only in responses.}
     UiNode:
       type: object
-      description: A node with its services and checks. The tags of a service or check are `null` if there are none.
+      description: A node with its services and checks. If a service or check has no tags, its tags field is `null`.
       properties:
         ID: {type: string}
         Node: {type: string}
@@ -4130,8 +4140,8 @@ components:
           type: array
           items: {type: string}
           description: |-
-            Older field for node checks. Its IDs are added to `NodeChecks`, unless it contains only `serfHealth`. If either
-            field is an empty list, the session has no node checks.
+            Legacy alternative to `NodeChecks`. The IDs in `Checks` are added to `NodeChecks`, unless the only ID is
+            `serfHealth`. If `Checks` or `NodeChecks` is an empty list, the session has no node checks.
         ServiceChecks:
           type: array
           items:
@@ -4171,7 +4181,7 @@ components:
                 Datacenters:
                   type: [array, 'null']
                   items: {type: string}
-                  description: Datacenters to try next, in order.
+                  description: Datacenters to try, in order, after those that `NearestN` selects.
                 Targets:
                   type: [array, 'null']
                   items:
@@ -4253,8 +4263,8 @@ components:
     Weights:
       type: object
       description: |-
-        Load-balancing weights for DNS SRV records and HAProxy. Both weights are 1 if the object is omitted. If it is
-        present, an omitted field is 0.
+        Load-balancing weights for DNS SRV records and HAProxy. If you omit the whole object, both weights are 1. If you
+        include the object but omit a weight, that weight is 0.
       properties:
         Passing: {type: integer, description: Weight while all checks are passing.}
         Warning: {type: integer, description: Weight while a check is in the warning state.}
@@ -4334,7 +4344,7 @@ components:
         ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     HealthCheckDefinition:
       type: object
-      description: Instructions for an external monitor. The servers store the definition but do not run the check.
+      description: A check definition for an external monitoring tool to run. The servers store the definition but do not run the check.
       properties:
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
@@ -4370,7 +4380,7 @@ components:
         SessionName: {type: string}
         AliasNode:
           type: string
-          description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
+          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
         AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
         TTL:
           type: string
@@ -4432,7 +4442,7 @@ components:
                 type: string
                 enum: [servers, service, haproxy, node]
                 description: Kind of component that the problem affects.
-              Name: {type: string, description: Name of the affected service or node. Empty for the servers.}
+              Name: {type: string, description: Name of the affected service or node. Empty if the problem affects the servers as a group.}
               Message: {type: string, description: A one-sentence description of the problem.}
               Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started.}
               Healthy: {type: integer, description: Number of healthy instances.}
@@ -4442,8 +4452,8 @@ components:
                 type: array
                 items: {type: string}
                 description: |-
-                  Services whose backends are affected by an HAProxy problem. Empty if the problem affects HAProxy as a whole,
-                  and for other kinds of problems.
+                  Services whose backends are affected by an HAProxy problem. Empty if the problem affects HAProxy as a
+                  whole or is not an HAProxy problem.
               Causes:
                 type: array
                 items:
@@ -4491,7 +4501,7 @@ components:
         To: {type: string, description: New status. Empty if this change removed the check or instance.}
         Output:
           type: string
-          description: First line of the check's output, truncated to 256 characters, or the reason for maintenance.
+          description: First line of the check's output, truncated to 256 characters. For maintenance mode, the field contains the reason instead.
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
       type: object
@@ -4630,7 +4640,7 @@ components:
         AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
         AliasNode:
           type: string
-          description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
+          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
         SuccessBeforePassing: {type: integer, description: Consecutive successes before the check enters the passing state.}
@@ -4678,7 +4688,7 @@ components:
         AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
         AliasNode:
           type: string
-          description: Node whose health an alias check mirrors. With `AliasService`, the node on which that instance runs.
+          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
         SuccessBeforePassing: {type: integer, description: Consecutive successes before the check enters the passing state.}
@@ -4785,7 +4795,7 @@ components:
         FIPS: {type: string}
     Metrics:
       type: object
-      description: Current gauges, and the counters and samples of the last complete 10-second interval.
+      description: Metrics of the agent. Gauges show current values. Counters and samples cover the last complete 10-second interval.
       properties:
         Timestamp: {type: string}
         Gauges: {type: array, items: {$ref: '#/components/schemas/Gauge'}}
@@ -4869,7 +4879,7 @@ components:
               SerfStatus: {type: string}
               Version: {type: string}
               Leader: {type: boolean}
-              LastContact: {type: string, description: Time since the server's last contact with the leader. `-1ns` if it has not responded to the current leader.}
+              LastContact: {type: string, description: Time since the server's last contact with the leader. The value is `-1ns` if the server has not responded to the current leader.}
               LastTerm: {type: integer, description: Raft term of the server's last log entry.}
               LastIndex: {type: integer, description: Index of the server's last log entry.}
               Healthy: {type: boolean, description: Whether the server is healthy.}
@@ -4892,7 +4902,7 @@ components:
               Address: {type: string}
               NodeStatus: {type: string}
               Version: {type: string}
-              LastContact: {type: string, description: Time since the server's last contact with the leader. `-1ns` if it has not responded to the current leader.}
+              LastContact: {type: string, description: Time since the server's last contact with the leader. The value is `-1ns` if the server has not responded to the current leader.}
               LastTerm: {type: integer, description: Raft term of the server's last log entry.}
               LastIndex: {type: integer, description: Index of the server's last log entry.}
               Healthy: {type: boolean, description: Whether the server is healthy.}
