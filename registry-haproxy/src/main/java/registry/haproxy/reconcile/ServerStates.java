@@ -191,7 +191,9 @@ final class ServerStates {
             configuredWeight,
             // Save the time since the last state change only during a slow start. Saving it all
             // the time would change the file every second.
-            slot != null && slot.isWarmingUp() ? slot.sinceChange() : 0,
+            // HAProxy ends a slow start whose start time is in the future. That can happen with a
+            // saved age of 0, because the clock of a starting HAProxy may lag by a moment.
+            slot != null && slot.isWarmingUp() ? Math.max(1, slot.sinceChange()) : 0,
             checkStatus,
             // HAProxy derives the check result and the health counter from the state.
             "0 0",
