@@ -186,7 +186,7 @@ class MetricsTest {
                         # HELP consul_rpc_query Number of reads that this agent has sent to the servers.
                         # TYPE consul_rpc_query counter
                         consul_rpc_query 2
-                        # HELP consul_api_http Duration of HTTP requests in milliseconds, including the time that blocking queries wait.
+                        # HELP consul_api_http Duration of HTTP requests in milliseconds, including the time that blocking queries wait. The path label is the route with underscores instead of slashes, such as v1_kv_.
                         # TYPE consul_api_http summary
                         consul_api_http{method="GET",path="a\\"b\\\\",quantile="0.5"} 1.5
                         consul_api_http{method="GET",path="a\\"b\\\\",quantile="0.9"} 1.5
