@@ -148,8 +148,9 @@ public final class Main {
     }
 
     /**
-     * Returns the action for a command whose Consul feature is not supported. The action still sends the command's API request, so that the user sees the agent's error. If
-     * the request succeeds, the action prints the returned entries.
+     * Returns the action for a command whose Consul feature is not supported. The action still
+     * sends the command's API request, so that the user sees the agent's error. If the request
+     * succeeds, the action prints the returned entries.
      *
      * @param required the name of a required flag, or "" if there is none
      * @param path the API path. If it ends with a slash, the value of the required flag is

@@ -82,7 +82,8 @@ public record CheckKind(
     Check checkFor(CheckDefinition definition) {
         if (check == null) {
             throw new IllegalArgumentException(
-                    "check \"%s\" has type \"%s\", which the check scheduler cannot run".formatted(definition.id(), type));
+                    "check \"%s\" has type \"%s\", which the check scheduler cannot run"
+                            .formatted(definition.id(), type));
         }
         return Json.mapper().convertValue(definition.kindMembers(), check);
     }

@@ -257,7 +257,9 @@ class FailureDetector {
     }
 
     /**
-     * Emits a {@code HeartbeatsMissing} action when the neighbor to report changes. The action names a neighbor whose heartbeats are missing, preferably a server. Its neighbor is null if no heartbeats are missing.
+     * Emits a {@code HeartbeatsMissing} action when the neighbor to report changes. The action
+     * names a neighbor whose heartbeats are missing, preferably a server. Its neighbor is null if
+     * no heartbeats are missing.
      */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =

@@ -146,7 +146,8 @@ public final class Reconciler implements Runnable {
     private long serversFingerprint;
 
     /**
-     * Whether the next full pass must run soon because slots are being freed or a writer handover is pending. Both changes take several passes.
+     * Whether the next full pass must run soon because slots are being freed or a writer handover
+     * is pending. Both changes take several passes.
      */
     private boolean needsPassSoon;
 

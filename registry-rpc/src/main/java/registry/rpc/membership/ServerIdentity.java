@@ -5,7 +5,9 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * The identity that a server reports on the RPC port. Any member can forge a gossip record, so agents request the identity from the server directly. The response is authenticated as strongly as the RPC connection is, by TLS or by the gossip key.
+ * The identity that a server reports on the RPC port. Any member can forge a gossip record, so
+ * agents request the identity from the server directly. The response is authenticated as strongly
+ * as the RPC connection is, by TLS or by the gossip key.
  *
  * @param address the server's advertised RPC address as {@code ip:port}
  * @param facts the metadata that the server also publishes in gossip

@@ -26,7 +26,10 @@ import registry.server.state.StateStore;
 public final class AclFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(AclFeature.class);
 
-    /** The holder of this server's ACL replicator. The replicator is null unless the server is in a secondary datacenter. */
+    /**
+     * The holder of this server's ACL replicator. The replicator is null unless the server is in a
+     * secondary datacenter.
+     */
     private static final class Replication {
         volatile @Nullable AclReplicator replicator;
     }

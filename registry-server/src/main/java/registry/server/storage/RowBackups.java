@@ -81,7 +81,10 @@ public final class RowBackups implements AutoCloseable {
             stream.write(record);
             size += record.length;
         } catch (IOException e) {
-            log.warn("failed to write backup of local database rows: file={} error=\"{}\"", file, e.toString());
+            log.warn(
+                    "failed to write backup of local database rows: file={} error=\"{}\"",
+                    file,
+                    e.toString());
             // The failed write may have left a partial record. Close the file, so that the next
             // write reopens it and removes any such record.
             close();
@@ -101,7 +104,10 @@ public final class RowBackups implements AutoCloseable {
             DurableFiles.syncDirectory(directory);
             DurableFiles.syncDirectory(dataDir);
         } catch (IOException e) {
-            log.warn("failed to sync backup of local database rows: file={} error=\"{}\"", file, e.toString());
+            log.warn(
+                    "failed to sync backup of local database rows: file={} error=\"{}\"",
+                    file,
+                    e.toString());
         }
     }
 
@@ -114,7 +120,10 @@ public final class RowBackups implements AutoCloseable {
         try {
             readInto(stale);
         } catch (IOException e) {
-            log.warn("failed to read backup of local database rows: file={} error=\"{}\"", file, e.toString());
+            log.warn(
+                    "failed to read backup of local database rows: file={} error=\"{}\"",
+                    file,
+                    e.toString());
         }
         for (Row row : rows) {
             String name = name(family, row.key());
