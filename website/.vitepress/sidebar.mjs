@@ -92,6 +92,7 @@ const sections = {
     'Consul data': 'reference/consul-data',
     'Metrics': 'reference/metrics',
     'Limits': 'reference/limits',
+    'Benchmarks': 'reference/benchmarks',
     'Web UI': 'reference/web-ui',
     'Versioning': 'reference/versioning',
   },

@@ -3508,7 +3508,7 @@ components:
       name: key
       in: path
       required: true
-      description: The key or prefix. It can be empty with `recurse` or `keys`.
+      description: The key or prefix. An empty prefix matches all keys and requires the `recurse` or `keys` parameter.
       schema: {type: string}
     id:
       name: id
@@ -4887,7 +4887,7 @@ components:
               StableSince: {type: string, format: date-time, description: Time at which `Healthy` last changed.}
     AutopilotState:
       type: object
-      description: The state of the servers, by node ID.
+      description: The health of the cluster and the state of each server as reported by Autopilot.
       properties:
         Healthy: {type: boolean, description: Whether all servers are healthy.}
         FailureTolerance: {type: integer, description: Number of voters that can fail without a loss of quorum.}
