@@ -528,6 +528,8 @@
                     <!-- javac also compiles the test helpers that this class uses. -->
                     <testIncludes>
                       <testInclude>**/${unit.class}.java</testInclude>
+                      <!-- JUnit loads this extension by name. -->
+                      <testInclude>**/QuickPolls.java</testInclude>
                     </testIncludes>
                   </configuration>
                 </execution>
