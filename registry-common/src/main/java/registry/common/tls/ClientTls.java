@@ -232,14 +232,14 @@ public final class ClientTls {
                     ? ("tls: the agent rejected the connection (%s); "
                                     + "if the agent requires a client certificate, set %s and %s")
                             .formatted(message, options.certificate, options.key)
-                    : ("tls: the agent rejected the connection (%s); check that the client certificate "
-                                    + "(%s) is signed by a CA that the agent trusts")
+                    : ("tls: the agent rejected the connection (%s); check that the certificate "
+                                    + "in %s is signed by a CA that the agent trusts")
                             .formatted(message, certificate);
         }
         return certificate == null
                 ? "%s; if the agent requires a client certificate, set %s and %s"
                         .formatted(message, options.certificate, options.key)
-                : "%s; the agent may have rejected the client certificate (%s)"
+                : "%s; the agent may have rejected the certificate in %s"
                         .formatted(message, certificate);
     }
 
