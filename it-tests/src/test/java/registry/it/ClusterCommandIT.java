@@ -9,8 +9,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,7 +82,8 @@ final class ClusterCommandIT {
         }
 
         /**
-         * Waits until the agents have exited, the directory is deleted and the HTTP ports are free.
+         * Waits until the agents have exited and the directory is deleted. The ports are not
+         * checked, because a concurrent test may take them as soon as the cluster releases them.
          */
         void awaitCleanup(Path directory) {
             await().atMost(TIMEOUT)
@@ -92,8 +91,6 @@ final class ClusterCommandIT {
                         assertThat(directory).doesNotExist();
                         for (JsonNode agent : description.path("agents")) {
                             assertThat(ProcessHandle.of(agent.path("pid").asLong())).isEmpty();
-                            int port = URI.create(agent.path("http").asText()).getPort();
-                            new ServerSocket(port, 1, InetAddress.getLoopbackAddress()).close();
                         }
                     });
         }
