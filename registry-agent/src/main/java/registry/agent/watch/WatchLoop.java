@@ -25,9 +25,12 @@ public final class WatchLoop {
     private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 
     /**
-     * The request timeout. It exceeds the default {@code max_query_time} of 10 minutes plus the
-     * jitter that the agent adds to a blocking query.
+     * The wait time of each blocking query. It is sent explicitly, because the agent's {@code
+     * default_query_time} may exceed {@link #REQUEST_TIMEOUT}.
      */
+    private static final Duration WAIT_TIME = Duration.ofMinutes(5);
+
+    /** The request timeout. It must exceed {@link #WAIT_TIME} plus the agent's jitter. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
 
     private final WatchPlan plan;
@@ -90,7 +93,8 @@ public final class WatchLoop {
             JsonNode result;
             long previousIndex = index;
             try {
-                Response response = agent.get(plan.targetSince(previousIndex), REQUEST_TIMEOUT);
+                String target = plan.targetSince(previousIndex, WAIT_TIME);
+                Response response = agent.get(target, REQUEST_TIMEOUT);
                 result = plan.result(response);
                 index = indexOf(response);
                 failures = 0;

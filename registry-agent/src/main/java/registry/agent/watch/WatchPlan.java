@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.NullNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -18,7 +19,7 @@ import registry.common.client.UrlQuery;
  * The HTTP request that a watch sends, and the function that converts the response to the handler's
  * input. The behavior follows Consul 1.9.8.
  *
- * @param target the request path and query string, without the index
+ * @param target the request path and query string, without the index and the wait time
  * @param transform the function that converts the response body to the handler's input
  */
 record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) {
@@ -71,15 +72,16 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
     }
 
     /**
-     * Returns the path and query string of a blocking query that waits for a change after {@code
-     * index}. If {@code index} is 0, the query does not block.
+     * Returns the path and query string of a blocking query that waits up to {@code wait} for a
+     * change after {@code index}. If {@code index} is 0, the query does not block.
      */
-    String targetSince(long index) {
+    String targetSince(long index, Duration wait) {
         if (index == 0) {
             return target;
         }
         String separator = target.contains("?") ? "&" : "?";
-        return target + separator + "index=" + Long.toUnsignedString(index);
+        String waitParameter = "wait=" + wait.toSeconds() + "s";
+        return target + separator + waitParameter + "&index=" + Long.toUnsignedString(index);
     }
 
     /**

@@ -111,7 +111,16 @@ class WatchLoopTest {
         agent.set(4, 200, "{\"web\":[\"a\"]}");
         assertThat(next()).isEqualTo("4 {\"web\":[\"a\"]}");
         assertThat(agent.requests())
-                .startsWith("/v1/catalog/services", "/v1/catalog/services?index=3");
+                .startsWith("/v1/catalog/services", "/v1/catalog/services?wait=300s&index=3");
+    }
+
+    // Without a wait parameter, the agent would block for its default_query_time, which can exceed
+    // the request timeout.
+    @Test
+    void sendsExplicitWaitTimeWithBlockingQuery() {
+        run("{\"type\": \"services\"}");
+        await().until(() -> agent.requests().size() == 2);
+        assertThat(agent.requests().getLast()).contains("wait=300s");
     }
 
     // The index of the event list is an unsigned 64-bit value. The negative numbers in this test
@@ -128,8 +137,8 @@ class WatchLoopTest {
         assertThat(agent.requests())
                 .containsExactly(
                         "/v1/event/list?name=deploy",
-                        "/v1/event/list?name=deploy&index=18446744073709551613",
-                        "/v1/event/list?name=deploy&index=18446744073709551614");
+                        "/v1/event/list?name=deploy&wait=300s&index=18446744073709551613",
+                        "/v1/event/list?name=deploy&wait=300s&index=18446744073709551614");
         stopWatch();
         // An agent loses its events when it restarts, and may receive some again from other
         // members.
@@ -174,7 +183,7 @@ class WatchLoopTest {
         run("{\"type\": \"services\"}");
         next();
         agent.set(4, 200, "{\"a\":[]}");
-        await().until(() -> agent.requests().contains("/v1/catalog/services?index=4"));
+        await().until(() -> agent.requests().contains("/v1/catalog/services?wait=300s&index=4"));
         agent.set(5, 200, "{\"b\":[]}");
         assertThat(next()).isEqualTo("5 {\"b\":[]}");
     }
@@ -193,9 +202,9 @@ class WatchLoopTest {
         assertThat(agent.requests())
                 .startsWith(
                         "/v1/catalog/services",
-                        "/v1/catalog/services?index=900",
+                        "/v1/catalog/services?wait=300s&index=900",
                         "/v1/catalog/services",
-                        "/v1/catalog/services?index=5");
+                        "/v1/catalog/services?wait=300s&index=5");
     }
 
     @Test
