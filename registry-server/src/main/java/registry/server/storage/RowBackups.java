@@ -8,8 +8,10 @@ import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -92,15 +94,16 @@ public final class RowBackups implements AutoCloseable {
     }
 
     /**
-     * Makes the backups written so far durable. Backups are best effort: a failure is only logged,
-     * and nothing is synced if the last write failed.
+     * Makes the backups written so far durable. Backups are best effort: a failure is only logged.
      */
     public synchronized void sync() {
-        if (out == null) {
+        if (Files.notExists(file)) {
             return;
         }
-        try {
-            out.getFD().sync();
+        // Use a separate channel, because a failed write closes the output stream and may leave
+        // earlier records unsynced.
+        try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+            channel.force(true);
             DurableFiles.syncDirectory(directory);
             DurableFiles.syncDirectory(dataDir);
         } catch (IOException e) {

@@ -10,6 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import jdk.jfr.Recording;
+import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -67,6 +69,31 @@ class RowBackupsTest {
         put("d", "1");
         put("e", "1");
         assertThat(read()).containsOnlyKeys("local a", "local c", "local d", "local e");
+    }
+
+    @Test
+    void syncsEarlierRecordsAfterFailedWrite() throws IOException {
+        // Writes fail once the file needs compaction, because a directory occupies the path of the
+        // temporary file.
+        Files.createDirectories(dir.resolve("rows/local-rows.new/obstacle"));
+        for (int i = 0; i < 20; i++) {
+            put("a", "x".repeat(100_000));
+        }
+        put("b", "1");
+        assertThat(read().keySet()).containsExactly("local a");
+
+        Path events = dir.resolve("events.jfr");
+        try (var recording = new Recording()) {
+            recording.enable("jdk.FileForce").withoutThreshold();
+            recording.start();
+            backups.sync();
+            recording.stop();
+            recording.dump(events);
+        }
+        assertThat(RecordingFile.readAllEvents(events))
+                .filteredOn(event -> event.getEventType().getName().equals("jdk.FileForce"))
+                .extracting(event -> event.getString("path"))
+                .contains(log().toString(), log().getParent().toString(), dir.toString());
     }
 
     @Test
