@@ -113,7 +113,8 @@ for package in registry-agent registry-haproxy registry-as-consul; do
 done
 cp -R README.md CHANGELOG.md docs "$agent/usr/share/doc/registry-agent"
 cp -R "$home/etc" "$agent/usr/share/doc/registry-agent/examples"
-rm -r "$agent/usr/share/doc/registry-agent/examples/systemd"
+# The units are installed in their own directory. Only the optional drop-in file remains as an example.
+rm "$agent/usr/share/doc/registry-agent/examples/systemd"/*.service
 
 # Builds the package $1. The other arguments are additional lines of its control file.
 deb() {
