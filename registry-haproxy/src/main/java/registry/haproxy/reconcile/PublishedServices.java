@@ -343,11 +343,12 @@ public final class PublishedServices implements Runnable {
         baseConfig.services().forEach(service -> claimHosts(owners, service));
         List<String> unpublishedServices = new ArrayList<>();
         for (ObjectNode rule : baseConfig.publish()) {
-            int before = services.size();
-            listed.forEach((name, tags) -> {
+            int publishedCount = 0;
+            for (Map.Entry<String, Set<String>> entry : listed.entrySet()) {
+                String name = entry.getKey();
                 String key = text(rule, "frontend") + ":" + name;
-                if (!tags.contains(text(rule, "tag")) || owners.containsValue(key)) {
-                    return;
+                if (!entry.getValue().contains(text(rule, "tag")) || owners.containsValue(key)) {
+                    continue;
                 }
                 String owner = owners.get(text(rule, "frontend") + " " + host(rule, name));
                 String error = rejected.get(name);
@@ -355,7 +356,7 @@ public final class PublishedServices implements Runnable {
                     error = "name is not a valid DNS label";
                 } else if (owner != null) {
                     error = "host name is already used by " + owner;
-                } else if (services.size() - before >= MAX_SERVICES) {
+                } else if (publishedCount >= MAX_SERVICES) {
                     error =
                             "more than "
                                     + MAX_SERVICES
@@ -366,10 +367,11 @@ public final class PublishedServices implements Runnable {
                     List<ServiceConfig> published = services(rule, name, keys);
                     claimHosts(owners, published.getFirst());
                     services.addAll(published);
+                    publishedCount++;
                 } else if (unpublishedServices.size() < MAX_REPORTED_ERRORS) {
                     unpublishedServices.add(LogSanitizer.of(name) + ": " + error);
                 }
-            });
+            }
         }
         return baseConfig.with(baseConfig.dataDir(), services, unpublishedServices);
     }

@@ -237,6 +237,16 @@ class PublishedServicesTest {
     }
 
     @Test
+    void backupBackendsDoNotCountTowardLimit() {
+        Map<String, Set<String>> listed = new LinkedHashMap<>();
+        for (int number = 0; number <= 1000; number++) {
+            listed.put("n" + number, Set.of("public"));
+        }
+        assertThat(withPublished(listed).unpublishedServices())
+                .containsExactly("n1000: more than 1000 services have the tag public");
+    }
+
+    @Test
     void skipsInvalidNamesAndServicesOverLimit() {
         Map<String, Set<String>> listed = new LinkedHashMap<>();
         for (String name : List.of("a b", "-a", "a.b", "", "é", "x".repeat(64), "a{b}", "a\r\nb")) {
