@@ -157,7 +157,7 @@ use $((http + 30))
 use "$http"
 (
     cache=
-    set_heap 256m -XX:TieredStopAtLevel=1 "-XX:AOTCacheOutput=$home/lib/cli.aot"
+    set_heap 256m -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$home/lib/cli.aot"
     export CONSUL_HTTP_ADDR="127.0.0.1:$http"
     exec_java registry.cli.AotTrainingMain "$home/lib/registry-cli.jar" members 'members -format=json' info 'catalog nodes' 'catalog services' \
         'kv put aot/command' 'kv get aot/command' 'operator raft list-peers' status 'why web'

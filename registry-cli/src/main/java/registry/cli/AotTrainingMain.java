@@ -1,5 +1,7 @@
 package registry.cli;
 
+import registry.common.os.HostEnvironment;
+
 /**
  * The training run for the JVM's ahead-of-time (AOT) cache, which speeds up CLI startup. It runs
  * common commands in one JVM, and the JVM then writes the cache.
@@ -9,6 +11,8 @@ final class AotTrainingMain {
 
     /** Splits each argument at spaces and runs it as a command line. */
     public static void main(String[] lines) {
+        // Main.main makes this call too, so the cache must contain the classes that it loads.
+        HostEnvironment.setProcessName(Main.class);
         for (String line : lines) {
             Main.run(line.split(" ", -1));
         }
