@@ -84,11 +84,9 @@ final class AgentStats {
 
     private static SortedMap<String, String> raft(Server server) {
         SortedMap<String, String> raft = server.consensus().stats();
-        String term = raft.getOrDefault("term", "0");
-        raft.putIfAbsent("last_log_term", term);
-        raft.putIfAbsent(
-                "last_snapshot_term",
-                raft.getOrDefault("last_snapshot_index", "0").equals("0") ? "0" : term);
+        // A server that has not started Raft yet reports no terms.
+        raft.putIfAbsent("last_log_term", "0");
+        raft.putIfAbsent("last_snapshot_term", "0");
         raft.put(
                 "latest_configuration",
                 server.consensus().peers().stream()

@@ -319,8 +319,11 @@ public final class JraftNode implements AutoCloseable {
         long lastContact = lastContactMillis();
         stats.put("last_contact", lastContact == Consensus.NEVER ? "never" : lastContact + "ms");
         stats.put("last_log_index", String.valueOf(raftLog.getLastLogIndex()));
+        // An empty log continues the newest snapshot.
+        stats.put("last_log_term", String.valueOf(Math.max(raftLog.lastTerm(), snapshotTerm())));
         stats.put("first_log_index", String.valueOf(raftLog.getFirstLogIndex()));
         stats.put("last_snapshot_index", String.valueOf(snapshotIndex()));
+        stats.put("last_snapshot_term", String.valueOf(snapshotTerm()));
         stats.put("num_peers", String.valueOf(members.peers().size() - 1));
         stats.put("raft_id", storage.raftId());
         stats.put("cluster_id", storage.clusterId());
@@ -353,6 +356,11 @@ public final class JraftNode implements AutoCloseable {
     private long snapshotIndex() {
         RaftSnapshotStore.StoredSnapshot newest = snapshots.newest();
         return newest == null ? 0 : newest.index();
+    }
+
+    private long snapshotTerm() {
+        RaftSnapshotStore.StoredSnapshot newest = snapshots.newest();
+        return newest == null ? 0 : newest.meta().getLastIncludedTerm();
     }
 
     /**

@@ -48,6 +48,7 @@ final class RaftLog implements LogStorage {
     private final List<ConfigurationEntry> configurations = new ArrayList<>();
     private volatile long firstIndex;
     private volatile long lastIndex;
+    private volatile long lastTerm;
     private volatile long keepFrom;
 
     /**
@@ -61,6 +62,7 @@ final class RaftLog implements LogStorage {
         this.log = store.family(NodeStore.LOG);
         this.meta = store.family(NodeStore.META);
         readLog();
+        lastTerm = termAt(lastIndex);
     }
 
     /** Writes rows to the {@code meta} column family atomically and durably. */
@@ -100,6 +102,14 @@ final class RaftLog implements LogStorage {
 
     boolean isEmpty() {
         return lastIndex < firstIndex;
+    }
+
+    /**
+     * Returns the term of the last entry, or 0 if the log is empty. Does not read from the disk, so
+     * it returns even if the disk is hung.
+     */
+    long lastTerm() {
+        return isEmpty() ? 0 : lastTerm;
     }
 
     /** Reads the entire log, so that damage is detected before the server handles requests. */
@@ -193,6 +203,10 @@ final class RaftLog implements LogStorage {
     @Override
     @Deprecated
     public long getTerm(long index) {
+        return termAt(index);
+    }
+
+    private long termAt(long index) {
         LogEntry entry = getEntry(index);
         return entry == null ? 0 : entry.getId().getTerm();
     }
@@ -211,6 +225,7 @@ final class RaftLog implements LogStorage {
                     }
                 },
                 true);
+        lastTerm = entries.getLast().getId().getTerm();
         lastIndex = entries.getLast().getId().getIndex();
         return entries.size();
     }
@@ -234,6 +249,7 @@ final class RaftLog implements LogStorage {
                 firstIndex,
                 batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
         lastIndex = lastKept;
+        lastTerm = termAt(lastKept);
         return true;
     }
 

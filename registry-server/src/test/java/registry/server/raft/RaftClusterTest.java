@@ -207,6 +207,28 @@ class RaftClusterTest {
         await().atMost(20, SECONDS).until(() -> behind.stateMachine.numbers().length == 3200);
     }
 
+    /**
+     * After an outage, operators recover from the server with the highest {@code last_log_term}. A
+     * server that has only voted in later terms must not appear to have a newer log.
+     */
+    @Test
+    void statsReportTermOfLastEntryWhenCurrentTermIsHigher() throws IOException {
+        Member survivor = leader();
+        write(survivor, 0, 10);
+        members.values().forEach(Member::stop);
+        survivor.open();
+        var log = new RaftLog(survivor.store);
+        long entryTerm = log.getEntry(log.getLastLogIndex()).getId().getTerm();
+        new HardState(survivor.store).setTerm(entryTerm + 100);
+
+        survivor.start(List.of());
+
+        assertThat(survivor.consensus.stats())
+                .containsEntry("term", String.valueOf(entryTerm + 100))
+                .containsEntry("last_log_term", String.valueOf(entryTerm))
+                .containsEntry("last_snapshot_term", "0");
+    }
+
     @Test
     void isolatedLeaderStepsDown() {
         Member first = leader();
