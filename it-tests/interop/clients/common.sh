@@ -2,13 +2,23 @@
 AGENT=http://${CONSUL_HTTP_ADDR-}
 STARTED=()
 
+# Prints $1 ports that are free for both TCP and UDP. The ports are below the ephemeral range, so that an outgoing
+# connection cannot take one before its listener starts.
 free_ports() {
     /usr/bin/python3 - "$1" <<'P'
-import socket, sys
-sockets = [socket.socket() for _ in range(int(sys.argv[1]))]
-for s in sockets:
-    s.bind(("127.0.0.1", 0))
-print(*[s.getsockname()[1] for s in sockets])
+import itertools, random, socket, sys
+
+def is_free(port):
+    with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        try:
+            tcp.bind(("127.0.0.1", port))
+            udp.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
+
+candidates = random.sample(range(10000, 20000), 10000)
+print(*itertools.islice(filter(is_free, candidates), int(sys.argv[1])))
 P
 }
 
