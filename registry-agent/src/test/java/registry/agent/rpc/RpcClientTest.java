@@ -34,6 +34,7 @@ import registry.rpc.Datacenters;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
 import registry.rpc.RequestId;
+import registry.rpc.RpcCodec;
 import registry.rpc.RpcProtocols;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -51,11 +52,6 @@ import registry.server.rpc.LeaderForwarder;
 
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
-    /** The wire type of a query request. */
-    private static final byte QUERY = 2;
-
-    private static final byte STATUS = 4;
-
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final Gossip gossip = new Gossip();
 
@@ -437,11 +433,12 @@ class RpcClientTest {
             frozen(name, request -> arrived.add(request.type()));
         }
         RpcClient client = client();
-        await().until(() -> Collections.frequency(arrived, STATUS) >= 2);
+        await().until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 2);
         HeldReads.startRead(client, query(5));
+        await().atMost(Duration.ofSeconds(20)).until(() -> arrived.contains(RpcCodec.REQUEST));
         await().atMost(Duration.ofSeconds(20))
-                .until(() -> Collections.frequency(arrived, STATUS) >= 8);
-        assertThat(Collections.frequency(arrived, QUERY))
+                .until(() -> Collections.frequency(arrived, RpcCodec.STATUS) >= 8);
+        assertThat(Collections.frequency(arrived, RpcCodec.REQUEST))
                 .as("query is sent at most once per server")
                 .isLessThanOrEqualTo(2);
     }
