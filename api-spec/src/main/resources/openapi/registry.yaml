@@ -10,8 +10,8 @@ info:
 
     A path parameter at the end of a path can contain slashes. Request bodies are parsed as JSON regardless of their
     `Content-Type`. Field names are case-insensitive, and unknown fields are rejected. Errors are returned as plain
-    text. Every path returns 405 for `HEAD`, and 200 with an `Allow` header for `OPTIONS`. A request is rejected with
-    400 if a name, value or parameter exceeds its limit.
+    text. Every endpoint returns 405 for a `HEAD` request, and 200 with an `Allow` header for an `OPTIONS` request.
+    A request is rejected with 400 if a name, value or parameter exceeds its limit.
 
     When ACLs are enabled, send a token in the `X-Consul-Token` header, as a bearer token, or in the `token` query
     parameter. A request without a token uses the agent's default token or the anonymous token. Endpoints that return
@@ -66,8 +66,8 @@ tags:
   - name: unsupported
     x-displayName: Unsupported features
     description: |-
-      Endpoints of Consul features that are not implemented. They return an empty result or an error, so that Consul
-      clients behave predictably.
+      These endpoints belong to Consul features that registry does not implement. They return an empty result or an
+      error, so that Consul clients behave predictably.
 paths:
   /v1/catalog/register:
     put:
@@ -80,7 +80,8 @@ paths:
         instead.
         If you register a service or check for such a node directly in the catalog, the node's agent removes it.
 
-        Required ACL: `node:write`; `service:write` to register a service or a service check.
+        Required ACL: `service:write` to register a service or a service check. `node:write` to create or change the
+        node, to register a node check, or to send a request that has no service or check.
       parameters:
         - $ref: '#/components/parameters/pretty'
       requestBody:
@@ -624,8 +625,8 @@ paths:
       summary: List recent health changes
       description: |-
         Not in Consul. Returns recent changes, newest first. A change is recorded when a check changes status, when a
-        service is registered or deregistered, and when a node fails or recovers. The servers keep the last 100 changes
-        of each check and 20,000 changes in total.
+        service is registered or deregistered, and when a node fails or recovers. Leader elections are also recorded.
+        The servers keep at most 100 changes per check and 20,000 changes in total, and discard the oldest changes first.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -652,12 +653,12 @@ paths:
         - name: node-checks
           in: query
           allowEmptyValue: true
-          description: With `service`, also returns changes to node checks. This covers every node that has, or previously had, an instance of the service.
+          description: With `service`, also returns changes to the node checks of each node that runs the service or appears in the history of the service.
           schema: {type: string}
         - name: elections
           in: query
           allowEmptyValue: true
-          description: Also returns leader elections, regardless of the other filters. A single-server cluster records no elections.
+          description: Includes leader elections in the response. The other filters do not apply to elections. A single-server cluster records no elections.
           schema: {type: string}
         - name: limit
           in: query
@@ -793,7 +794,7 @@ paths:
       tags: [kv]
       summary: Read a key or prefix
       description: |-
-        Returns a list that contains only the entry for the requested key. With `recurse`, returns all keys under the
+        Returns the entry for the requested key, as a list with one element. With `recurse`, returns all keys under the
         prefix. With `keys`, returns
         only the key names. With `raw`, returns the value itself as `text/plain`.
 
@@ -1079,7 +1080,7 @@ paths:
       tags: [agent]
       summary: Read the agent's metrics
       description: |-
-        Returns JSON by default, or the Prometheus text format with `format=prometheus`.
+        Returns JSON by default, or the Prometheus text format with `format=prometheus`. The Prometheus format is available only if `telemetry.prometheus_retention_time` is greater than zero.
 
         Required ACL: `agent:read`.
       parameters:
@@ -1642,8 +1643,8 @@ paths:
       tags: [query]
       summary: Execute a prepared query
       description: |-
-        Returns the matching instances that have no critical check, in random order. Blocking queries are not
-        supported.
+        Returns the matching instances that have no critical check. The order is random, except that the instances on
+        the `near` node come first. Blocking queries are not supported.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -1774,8 +1775,8 @@ paths:
       tags: [session]
       summary: Destroy a session
       description: |-
-        Releases or deletes the keys that the session has locked, according to its `Behavior`. Returns `true` even if
-        the session does not exist.
+        Releases the keys that the session has locked. If the session's `Behavior` is `delete`, the keys are deleted
+        instead. Returns `true` even if the session does not exist.
 
         Required ACL: `session:write`.
       parameters:
@@ -2037,7 +2038,7 @@ paths:
         - name: tag
           in: query
           allowEmptyValue: true
-          description: With `service`, also requires a tag that matches this regular expression.
+          description: Delivers the event only to nodes where the service has a tag that matches this regular expression. Requires `service`.
           schema: {type: string}
         - $ref: '#/components/parameters/pretty'
       requestBody:
@@ -2342,8 +2343,8 @@ paths:
       tags: [operator]
       summary: Install a gossip encryption key
       description: |-
-        Adds the key to all members. Members can then decrypt messages with the new key. They do not encrypt with it
-        until you make it the primary key.
+        Adds the key to all members. Members can then decrypt messages with the new key. The new key is not used for
+        encryption until you make it the primary key.
 
         Required ACL: `keyring:write`.
       parameters:
@@ -2414,7 +2415,11 @@ paths:
           description: Success.
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
-        '500': {$ref: '#/components/responses/ServerError'}
+        '500':
+          description: The agent could not save the token to disk, or could not check the request's permissions.
+          content:
+            text/plain:
+              schema: {type: string}
   /v1/acl/bootstrap:
     put:
       operationId: aclBootstrap
@@ -2446,8 +2451,8 @@ paths:
       summary: Read the ACL replication status
       description: |-
         `LastSuccess` is the last time at which the local ACLs were known to be up to date with the primary datacenter.
-        `SecondsAgo` is the number of seconds since then. If the current leader has not replicated yet, `SecondsAgo` is
-        the number of seconds since that leader was elected.
+        `SecondsAgo` is the number of seconds since `LastSuccess`. If the current leader has not replicated yet,
+        `SecondsAgo` is the number of seconds since that leader was elected.
         `Conflicts` lists the objects that are not replicated because they conflict with local tokens,
         policies or roles.
       responses:
@@ -2498,7 +2503,8 @@ paths:
       tags: [acl]
       summary: List tokens
       description: |-
-        Accepts at most one of the query parameters. Secrets are hidden unless the caller has `acl:write`.
+        You can filter the list by only one of `policy`, `role`, `servicename` and `authmethod` at a time.
+        Secrets are hidden unless the caller has `acl:write`.
 
         Required ACL: `acl:read`.
       parameters:
@@ -2853,7 +2859,7 @@ paths:
       tags: [acl]
       summary: Clone a token
       description: |-
-        Creates a token with the same policies, roles and identities.
+        Creates a new token that has the same policies, roles and identities as an existing token.
 
         Required ACL: `acl:write`.
       requestBody:
@@ -3170,7 +3176,7 @@ paths:
                   type: object
                   properties:
                     TemplateName: {type: string}
-                    Schema: {type: string, description: JSON Schema of the template's variables. Empty if it has none.}
+                    Schema: {type: string, description: JSON Schema of the template's variables. Empty if the template has no variables.}
                     Template: {type: string, description: The template's ACL rules.}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
@@ -3514,7 +3520,7 @@ components:
       name: id
       in: path
       required: true
-      description: ID of the service instance or check.
+      description: ID of the service instance (for a service endpoint) or of the check (for a check endpoint).
       schema: {type: string}
     state:
       name: state
@@ -3603,7 +3609,7 @@ components:
       name: cached
       in: query
       allowEmptyValue: true
-      description: Allows a client agent to respond from its cache.
+      description: Allows the agent to respond from its cache.
       schema: {type: string}
     pretty:
       name: pretty
@@ -3793,7 +3799,7 @@ components:
   schemas:
     AclLinks:
       type: array
-      description: References to policies or roles, each by `ID` or `Name`.
+      description: A list of policies or roles. Each entry identifies a policy or role by its `ID` or `Name`.
       items:
         type: object
         properties:
@@ -3895,11 +3901,11 @@ components:
         ClaimMappings:
           type: object
           additionalProperties: {type: string}
-          description: Makes claims available to binding rules. Each key is a claim name or a JSON pointer. Each value is the NAME by which rules refer to the claim, as in `value.NAME`.
+          description: Makes claims available to binding rules. Each key is a claim name or a JSON pointer. Each value is a name of your choice. Rules refer to the claim as `value.NAME`.
         ListClaimMappings:
           type: object
           additionalProperties: {type: string}
-          description: Makes list claims available to selectors. Each key is a claim name or a JSON pointer. Each value is the NAME by which selectors refer to the claim, as in `list.NAME`.
+          description: Makes list claims available to selectors. Each key is a claim name or a JSON pointer. Each value is a name for that claim. A selector refers to the claim as `list.NAME`.
         ExpirationLeeway: {type: string, description: 'If a JWT has no `exp` claim, it expires this long after the later of `iat` and `nbf`. The default is `150s`.'}
         NotBeforeLeeway: {type: string, description: 'If a JWT has neither an `nbf` nor an `iat` claim, it becomes valid this long before `exp`. The default is `150s`.'}
         ClockSkewLeeway: {type: string, description: Clock skew that is tolerated when the time claims of a JWT are validated. The default is `60s`. A negative value allows no skew.}
@@ -3989,7 +3995,7 @@ components:
       properties:
         Name: {type: string}
         Datacenter: {type: string, description: Name of the datacenter.}
-        Tags: {type: [array, 'null'], items: {type: string}, description: Tags of all instances.}
+        Tags: {type: [array, 'null'], items: {type: string}, description: Tags that at least one instance of the service has.}
         Nodes: {type: array, items: {type: string}, description: Names of the nodes that have an instance.}
         ExternalSources:
           type: [array, 'null']
@@ -4024,7 +4030,7 @@ components:
         NodeChecks:
           type: array
           items: {type: string}
-          description: IDs of node checks. The session is invalidated when any of these checks becomes critical.
+          description: IDs of node checks. The session is invalidated when any of these checks becomes critical or is removed.
         ServiceChecks:
           type: [array, 'null']
           items:
@@ -4095,7 +4101,7 @@ components:
               Node: {$ref: '#/components/schemas/Node'}
               Service: {$ref: '#/components/schemas/NodeService'}
               Check: {$ref: '#/components/schemas/HealthCheck'}
-          description: Results of the operations. Each result has exactly one field.
+          description: Results of the operations. Each result contains exactly one of the fields `KV`, `Node`, `Service` and `Check`.
         Errors:
           type: [array, 'null']
           items:
@@ -4121,7 +4127,7 @@ components:
               format: int64
           description: |-
             Time during which the session's locks cannot be acquired again after the session is invalidated. Defaults to `15s`.
-            A number below 1000 is read as seconds, and a larger number as nanoseconds.
+            A number below 1000 is read as seconds. A number of 1000 or more is read as nanoseconds.
         Behavior:
           type: string
           enum: [release, delete]
@@ -4164,7 +4170,7 @@ components:
           type: object
           properties:
             Type: {type: string, enum: ['', name_prefix_match]}
-            Regexp: {type: string, description: 'RE2 expression whose groups are available as `${match(N)}`.'}
+            Regexp: {type: string, description: 'RE2 regular expression that is matched against the requested query name. The template can refer to capture group N as `${match(N)}`.'}
             RemoveEmptyTags: {type: boolean}
           description: Makes the query a template that matches every name that starts with `Name`.
         Service:
@@ -4191,7 +4197,7 @@ components:
             OnlyPassing:
               type: boolean
               description: Whether to also exclude instances that have a check in the warning state.
-            IgnoreCheckIDs: {type: [array, 'null'], items: {type: string}, description: IDs of checks to ignore.}
+            IgnoreCheckIDs: {type: [array, 'null'], items: {type: string}, description: IDs of checks that are ignored when the query determines whether an instance is healthy.}
             Near: {type: string, description: "Name of the node whose instances are listed first. `_agent` selects the node of the agent that receives the request, and `_ip` selects the node that has the client's IP address."}
             Tags:
               type: [array, 'null']
@@ -4264,7 +4270,7 @@ components:
       type: object
       description: |-
         Load-balancing weights for DNS SRV records and HAProxy. If you omit the whole object, both weights are 1. If you
-        include the object but omit a weight, that weight is 0.
+        include the object, you must set `Passing` to at least 1, and `Warning` defaults to 0.
       properties:
         Passing: {type: integer, description: Weight while all checks are passing.}
         Warning: {type: integer, description: Weight while a check is in the warning state.}
@@ -4430,7 +4436,7 @@ components:
             PassingInstances: {type: integer, description: Number of instances whose checks are all passing and not flapping.}
             Nodes: {type: integer, description: Number of nodes.}
             Servers: {type: integer, description: Number of Raft voters.}
-            HealthyServers: {type: integer, description: Number of voters for which the summary reports no problem.}
+            HealthyServers: {type: integer, description: Number of voters that are reachable and that Autopilot considers healthy.}
             FailureTolerance: {type: integer, description: Number of currently healthy servers that can fail without a loss of quorum.}
         Problems:
           type: array
@@ -4442,7 +4448,7 @@ components:
                 type: string
                 enum: [servers, service, haproxy, node]
                 description: Kind of component that the problem affects.
-              Name: {type: string, description: Name of the affected service or node. Empty if the problem affects the servers as a group.}
+              Name: {type: string, description: Name of the affected service or node. Empty for problems with the servers as a group and for failed registrations.}
               Message: {type: string, description: A one-sentence description of the problem.}
               Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started.}
               Healthy: {type: integer, description: Number of healthy instances.}
@@ -4473,13 +4479,13 @@ components:
                         Number of status changes in the last minute. The value is 0 unless the check is flapping.
                     Instances: {type: array, items: {type: string}, description: IDs of the affected instances.}
                     Remediation: {type: string, description: A suggested next step. Empty if there is none.}
-                description: The checks that cause the problem, up to a maximum of five. They are sorted by the number of instances that they affect.
+                description: The checks that cause the problem, up to a maximum of five. Checks that only report a warning are listed last. Otherwise, the checks that affect the most instances come first.
           description: The current problems, most severe first.
     HealthState:
       type: string
       description: |-
-        The state of the cluster or of one problem. `unknown` means that no problem is visible, but the token cannot
-        read all data.
+        The overall health of the cluster, or the severity of one problem. `unknown` means that no problem was found,
+        but the token cannot read all data.
       enum: [down, flapping, degraded, maintenance, unknown, healthy]
     HealthChange:
       type: object
@@ -4489,7 +4495,7 @@ components:
         Time:
           type: string
           format: date-time
-          description: Time of the change, as reported by the agent that observed the change.
+          description: Time of the change. For a check result, this is the time at which the agent observed it. For a registration, a removal or an election, this is the time on the leader.
         Node: {type: string}
         CheckID:
           type: string
@@ -4505,7 +4511,7 @@ components:
     CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
       type: object
-      description: A service instance, its node, its service checks and its node's checks.
+      description: A service instance together with its node. The entry includes the health checks of both the instance and the node.
       required: [Node, Service, Checks]
       properties:
         Node: {$ref: '#/components/schemas/Node'}
@@ -4520,7 +4526,7 @@ components:
             Returned only with `passing-index`. Not in Consul.
     CatalogRegistration:
       type: object
-      description: A node, and optionally a service instance and checks, to write to the catalog.
+      description: A request to register a node in the catalog. The request can also include a service instance and checks.
       required: [Node]
       properties:
         Datacenter: {type: string, description: Name of the datacenter.}
@@ -4643,7 +4649,7 @@ components:
           description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
-        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check enters the passing state.}
+        SuccessBeforePassing: {type: integer, description: Consecutive successes required before the check becomes passing.}
         FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
         DeregisterCriticalServiceAfter:
@@ -4691,7 +4697,7 @@ components:
           description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
         Interval: {type: string, examples: [10s], description: Time between runs.}
         Timeout: {type: string, examples: [10s], description: Timeout of one run.}
-        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check enters the passing state.}
+        SuccessBeforePassing: {type: integer, description: Consecutive successes required before the check becomes passing.}
         FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
         DeregisterCriticalServiceAfter:
