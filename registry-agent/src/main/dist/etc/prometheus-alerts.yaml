@@ -37,7 +37,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Fewer servers are alive than during the last hour.
+          summary: The number of live servers has dropped within the last hour.
           description: 'Number of servers that are alive in {{ $labels.datacenter }}: {{ $value }}. If you removed a server deliberately, this alert resolves within an hour.'
           runbook_url: file:///usr/share/doc/registry-agent/docs/guides/add-server.md#replace-a-failed-server
 

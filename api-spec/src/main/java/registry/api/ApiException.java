@@ -28,7 +28,7 @@ public final class ApiException extends RuntimeException {
          * No server of the target datacenter has been discovered, or none has responded recently.
          */
         UNREACHABLE(500),
-        /** Backpressure: the server's queue is full. The client should retry later. */
+        /** Backpressure: a queue is full or a quota is exhausted. The client should retry later. */
         OVERLOADED(503),
         TIMEOUT(500),
         /** The outcome of a write is unknown. The write may or may not have been applied. */

@@ -26,8 +26,9 @@ public record CatalogRegistration(
         List<HealthCheck> checks,
         boolean skipNodeUpdate) {
     /**
-     * Returns a request that registers {@code node}, with all its fields, together with the given
-     * service and checks.
+     * Returns a request that registers {@code node} together with the given service and checks.
+     *
+     * @param skipNode whether to leave the node unchanged if it is already registered
      */
     public static CatalogRegistration on(
             Node node, @Nullable NodeService service, List<HealthCheck> checks, boolean skipNode) {

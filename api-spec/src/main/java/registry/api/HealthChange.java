@@ -14,7 +14,8 @@ import registry.api.json.Strings;
  * </ul>
  *
  * @param id a unique ID that sorts in chronological order
- * @param time when the change happened, according to the clock of the agent that observed it
+ * @param time when the change happened. A check result that an agent reports uses that agent's
+ *     clock. Other events use the leader's clock.
  * @param from the previous status, or an empty string if the check or instance is new
  * @param to the new status, or an empty string if the check or instance was removed
  * @param output the first line of the check's output, the reason for maintenance, or the Raft term

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * not empty, to a service instance on that node. See
  * developer.hashicorp.com/consul/api-docs/health.
  *
- * @param since when the check entered its status, by the clock of the agent that ran it, or null if
- *     unknown
+ * @param since the time at which the check entered its current status, or null if unknown. The time
+ *     comes from the clock of the agent that ran the check.
  * @param interval the time between runs as a Go duration, or an empty string if the check does not
  *     run periodically
  * @param timeout the timeout of a run as a Go duration, or an empty string for the default

@@ -83,7 +83,8 @@ public record HealthSummary(
      * A problem with the servers, a service, a node or an HAProxy instance.
      *
      * @param name the name of the affected service or node. For HAProxy, this is the node on which
-     *     it runs. The name is empty for problems with the servers and for failed registrations.
+     *     it runs. The name is empty if the problem is about the servers or about failed service
+     *     registrations.
      * @param message a description that includes the name of the affected component
      * @param since when the problem started, or null if unknown
      * @param healthy the number of instances whose checks are all passing and not flapping, or 0 if
@@ -92,8 +93,8 @@ public record HealthSummary(
      *     of a service
      * @param suppressed whether another problem already explains this one. For example, an
      *     unreachable node explains why a service on that node is degraded.
-     * @param causes at most {@link #MAX_CAUSES} checks. Checks that affect more instances come
-     *     first, and warnings come last.
+     * @param causes the checks that cause the problem, at most {@link #MAX_CAUSES}. Warnings come
+     *     last. Apart from that, checks that affect more instances come first.
      * @param services the services whose backends are affected by an HAProxy problem. The list is
      *     empty if the problem affects HAProxy as a whole, and for other kinds of problems.
      */

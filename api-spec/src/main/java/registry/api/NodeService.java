@@ -43,8 +43,8 @@ public record NodeService(
     }
 
     /**
-     * Returns a service instance that has no service mesh settings. Its address is empty, which
-     * means that clients use the address of its node.
+     * Returns a service instance that has no service mesh settings. The instance's address is
+     * empty, so clients use the node's address.
      */
     public static NodeService of(
             String id,

@@ -46,8 +46,8 @@ final class AuthMethodImporter {
             } catch (ApiException e) {
                 ImportReport.count(
                         skipped, "ACL auth methods of an unsupported type or configuration");
-                // Delete any previously imported version of the method. It may trust an issuer
-                // that the newer, skipped version no longer trusts.
+                // This version of the method is skipped, so delete any older version that was
+                // imported. The older version may trust an issuer that has since been removed.
                 ops.add(tx -> {
                     tx.delete(METHODS, key);
                     return true;

@@ -19,8 +19,9 @@ import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
- * The services and checks that were registered through a Consul agent's API. Consul stores one JSON
- * file for each in the {@code services} and {@code checks} directories of its data directory.
+ * The services and checks that were registered through a Consul agent's API. Consul stores each
+ * registration as a JSON file in the {@code services} or {@code checks} subdirectory of its data
+ * directory.
  *
  * @param services the services, as bodies of {@code PUT /v1/agent/service/register}
  * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}
@@ -100,7 +101,8 @@ public record ConsulAgentStateReader(
             throw new IllegalArgumentException("the service has no name");
         }
         if (!text(service, "Kind").isEmpty()) {
-            throw new IllegalArgumentException("service mesh proxies are not supported");
+            throw new IllegalArgumentException(
+                    "service mesh proxies and gateways are not supported");
         }
         ObjectNode body = service.deepCopy();
         body.retain(

@@ -140,7 +140,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
                     (key, value) -> {
                         if (key.length != Long.BYTES) {
                             throw new IOException(
-                                    "Consul's Raft log is corrupt: an entry has no index");
+                                    "Consul's Raft log is corrupt: an entry has an invalid index");
                         }
                         long index = ByteBuffer.wrap(key).getLong();
                         if (index < next[0]) {
@@ -183,8 +183,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         ByteArrayOutputStream parts = partialCommands.get(chunk.command());
         if (parts == null) {
             log.error(
-                    "skipping incomplete Consul command because its first chunk is not in "
-                            + "the log entries after the snapshot: index={}",
+                    "skipping a Consul write that spans several Raft log entries, because its "
+                            + "first entry is missing from the log after the snapshot: index={}",
                     entry.index());
             return;
         }

@@ -66,7 +66,10 @@ final class ConsulStructMapper {
         return record(row, Session.class);
     }
 
-    /** Returns how long the session lasts without a renewal, or 0 if it does not expire. */
+    /**
+     * Returns the number of milliseconds that the session lasts without a renewal, or 0 if it has
+     * no valid TTL.
+     */
     static long graceMillis(Session session) {
         try {
             return session.ttl().isEmpty()

@@ -19,7 +19,8 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
     static final int COMMAND = 0;
 
     /**
-     * The position of a chunk. Consul splits commands larger than 512 KiB into several entries.
+     * The position of a chunk within its command. Consul splits a command that is larger than 512
+     * KiB into chunks, and stores each chunk in its own log entry.
      *
      * @param command the ID that all chunks of the command share
      * @param part the zero-based number of this chunk

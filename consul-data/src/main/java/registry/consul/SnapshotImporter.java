@@ -27,7 +27,7 @@ import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
-/** Builds a state from the rows of a Consul snapshot. */
+/** Builds the registry's replicated state from the rows of a Consul snapshot. */
 final class SnapshotImporter {
     private final String datacenter;
     private final Set<String> nodes = new HashSet<>();
@@ -55,7 +55,7 @@ final class SnapshotImporter {
     void add(int type, JsonNode row) throws IOException {
         if (isForeign(row) || isForeign(row.path("Service")) || isForeign(row.path("Check"))) {
             ImportReport.count(
-                    skipped, "rows from non-default namespaces or partitions, or from peers");
+                    skipped, "rows from cluster peers or non-default namespaces or partitions");
             return;
         }
         try {

@@ -31,7 +31,7 @@ final class StateFile {
             JsonNode header = MsgpackDecoder.read(in, false);
             if (!header.has("LastIndex")) {
                 throw new IOException(
-                        "not a Consul snapshot: state.bin does not start with an index");
+                        "not a Consul snapshot: state.bin has no LastIndex header");
             }
             while (in.hasNext()) {
                 rowOffset = in.getTotalReadBytes();
@@ -45,7 +45,8 @@ final class StateFile {
         } catch (MessageInsufficientBufferException e) {
             throw new EOFException("state.bin is truncated in the row at byte " + rowOffset);
         } catch (MessagePackException e) {
-            throw new IOException("the row at byte " + rowOffset + " is not valid MessagePack", e);
+            throw new IOException(
+                    "state.bin has invalid MessagePack in the row at byte " + rowOffset, e);
         }
     }
 }

@@ -112,8 +112,8 @@ class ConsulExportTest {
     }
 
     /**
-     * Consul's decoder accepts fields in any order, but its encoder sorts them, so the export does
-     * too.
+     * The export must sort the fields, as Consul's encoder does, even though Consul's decoder
+     * accepts them in any order.
      */
     @Test
     void exportsFieldsInOriginalOrder() throws Exception {

@@ -146,8 +146,8 @@ public final class AgentProcess implements AutoCloseable {
         }
 
         /**
-         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. If the
-         * number of ports is not five, they are ignored and free ports are used.
+         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. Unless
+         * exactly five ports are given, the agent uses free ports instead.
          */
         public Builder ports(int... agentPorts) {
             ports = agentPorts.clone();

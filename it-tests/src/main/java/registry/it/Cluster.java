@@ -317,7 +317,7 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** Kills a guest and deletes its files. */
+    /** Kills an agent that was created by {@link #prepareGuest} and deletes its files. */
     public void removeGuest(Node guest) {
         guests.remove(guest);
         guest.close();
@@ -514,7 +514,7 @@ public final class Cluster implements AutoCloseable {
         net.apply();
     }
 
-    /** Adds latency to every packet that this node exchanges with other hosts. */
+    /** Adds latency to every packet that the given node exchanges with other hosts. */
     public void delay(Node node, Duration latency) {
         network().delay(node.address(), latency);
     }

@@ -29,7 +29,10 @@ final class FakeWallClock implements AutoCloseable {
         this.offsetFile = offsetFile;
     }
 
-    /** Returns a clock with an offset of zero, or empty if the library cannot be compiled. */
+    /**
+     * Returns a clock with an offset of zero, or empty if the {@code LD_PRELOAD} library cannot be
+     * compiled.
+     */
     static Optional<FakeWallClock> open() throws IOException {
         if (LibraryHolder.LIBRARY.isEmpty()) {
             return Optional.empty();

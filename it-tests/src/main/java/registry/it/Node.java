@@ -203,7 +203,8 @@ public final class Node {
 
     /**
      * Blocks every write to the node's disk until {@link #resumeDisk} is called, the cluster is
-     * closed, or this JVM exits. Needs {@link Cluster.Builder#disks}.
+     * closed, or this JVM exits. The cluster must have been built with {@link
+     * Cluster.Builder#disks}.
      *
      * <p>A process that is blocked in a write cannot exit, so resume the disk before {@link #kill}.
      */

@@ -42,9 +42,9 @@ final class AdmissionIT {
     private static Certificates certificates;
 
     /**
-     * A test case that consists of a server configuration, a client agent configuration, and the
-     * access to the server's RPC port that two kinds of peer are expected to get. An access level
-     * is {@code server}, {@code client} or {@code rejected}.
+     * A test case that configures a server and a client agent. It also states the access that two
+     * kinds of peer are expected to get on the server's RPC port. An access level is {@code
+     * server}, {@code client} or {@code rejected}.
      *
      * @param server the server's settings in addition to {@code encrypt}
      * @param client the client agent's settings in addition to {@code encrypt}

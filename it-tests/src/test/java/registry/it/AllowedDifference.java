@@ -27,8 +27,8 @@ record AllowedDifference(String id, Kind kind, String reason) {
          */
         GO_TEXT("go-text"),
         /**
-         * A bug in Consul: it crashes, drops the connection, does unbounded work or resets {@code
-         * LockIndex}.
+         * A bug in Consul, such as a crash, a dropped connection, unbounded work, or resetting a
+         * key's {@code LockIndex} on a plain write.
          */
         DEFECT("defect"),
         /** An index that is more fine-grained than Consul's and therefore changes less often. */
@@ -65,7 +65,10 @@ record AllowedDifference(String id, Kind kind, String reason) {
         }
     }
 
-    /** Reads the allow file and returns its entries by ID, in file order. */
+    /**
+     * Reads the file of allowed differences and returns its entries by ID, in file order. Lines
+     * that start with {@code random} are skipped.
+     */
     static Map<String, AllowedDifference> read(Path file) throws IOException {
         var entries = new LinkedHashMap<String, AllowedDifference>();
         int number = 0;

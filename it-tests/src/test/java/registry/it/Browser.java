@@ -195,7 +195,7 @@ public final class Browser implements AutoCloseable {
                 .at("/result/value");
     }
 
-    /** Waits until an expression in the page is true. */
+    /** Waits until a JavaScript expression evaluates to true in the page. */
     public void awaitTrue(String expression) {
         try {
             await(expression)

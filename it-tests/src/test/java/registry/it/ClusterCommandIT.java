@@ -191,8 +191,8 @@ final class ClusterCommandIT {
 
     /**
      * Verifies that {@code registry test-cluster} cleans up after SIGKILL in two cases. In the
-     * first case, its parent process is killed but its standard input stays open. In the second
-     * case, the {@code test-cluster} process itself is killed.
+     * first case, the parent process is killed while the command's standard input stays open. In
+     * the second case, the {@code test-cluster} process itself is killed.
      */
     @Test
     void cleansUpAfterSigkill() throws Exception {

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * changes. The calls run once, in order, and each is reported as a separate test.
  *
  * <p>A call may differ from Consul only if {@code allow.txt} lists it. To keep that file up to
- * date, a listed call also fails if it no longer differs. Entries of the kind {@code lags} are
- * exempt from this rule, because those differences depend on timing.
+ * date, a listed call also fails if it no longer differs. A call that is listed as {@code lags}
+ * passes either way, because its differences depend on timing.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class ConformanceIT {
@@ -92,8 +92,8 @@ final class ConformanceIT {
     private enum Via {
         HTTP,
         /**
-         * The route through a client agent that is connected to a single server. This route also
-         * replays the blocking queries, which take twenty seconds.
+         * The route through a client agent that is connected to a single server. The calls that are
+         * replayed on this route include the blocking queries, which take twenty seconds.
          */
         CLIENT,
         HTTPS,

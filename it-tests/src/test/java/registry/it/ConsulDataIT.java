@@ -131,7 +131,7 @@ final class ConsulDataIT {
             assertThat(agent.log())
                     .contains("failed to import Consul state")
                     .contains("is not a BoltDB file")
-                    .contains("to start without it, move");
+                    .contains("to start without that state, move");
         }
     }
 

@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * Tests that the current version opens data directories from earlier versions without losing data.
  * Each fixture under {@code data/} was created by killing a server and a client agent. The fixture
- * contains their data directories and the API responses that they returned before they were killed.
+ * contains the data directories of both agents, and the API responses that were recorded before the
+ * agents were killed.
  *
  * <p>When the storage format changes, run {@code dev/keep-data.sh} to add a fixture. Never remove a
  * fixture.
@@ -83,14 +84,17 @@ final class EarlierDataIT {
         return JSON.readTree(agent.client().get("/v1/" + path, TIMEOUT).body());
     }
 
-    /** Asserts that every field of the recorded response is unchanged. New fields are allowed. */
+    /**
+     * Asserts that every field of the recorded response, except {@code Since}, is unchanged. New
+     * fields are allowed.
+     */
     private static void assertPreserved(
             String path, JsonNode recorded, JsonNode current, String key) {
         if (recorded instanceof ObjectNode object) {
             for (var field : object.properties()) {
                 if (field.getKey().equals("Since")) {
-                    // Do not compare this field. A restarted agent lacks it until the agent has
-                    // synced with the catalog.
+                    // Do not compare this field. It is missing from a restarted agent's responses
+                    // until the agent has synced with the catalog.
                     continue;
                 }
                 String fieldPath = path + "." + field.getKey();

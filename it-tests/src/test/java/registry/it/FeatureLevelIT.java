@@ -73,7 +73,7 @@ final class FeatureLevelIT {
             assertThat(s1.cli("info").out())
                     .contains("feature_level_required = 1", "feature_level_supported = 100");
 
-            // Upgrade s3 again, kill it, and change the leader. The new leader must allow the
+            // Upgrade s3 again, kill it, and change the leader. The new leader must allow the trial
             // feature, because the replicated state records that s3 was upgraded.
             restart(s3, newer);
             awaitRecordedLevels("s1=100, s2=100, s3=100", s1);
@@ -131,8 +131,8 @@ final class FeatureLevelIT {
     }
 
     /**
-     * Waits until the feature levels most recently logged by one of the servers match a regular
-     * expression.
+     * Waits until, on at least one server, the latest "recorded feature levels" log line lists
+     * levels that match the regular expression {@code levels}.
      */
     private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
         await().atMost(TIMEOUT)

@@ -26,7 +26,7 @@ final class ForgedGossipIT {
      */
     private static final Duration OBSERVATION = Duration.ofSeconds(3);
 
-    /** The version of JGroups, which its TCP transport expects in the first bytes. */
+    /** The encoded JGroups version, which the JGroups TCP transport expects from a peer. */
     private static final short JGROUPS_VERSION = 5 << 11 | 5 << 6 | 7;
 
     @Test

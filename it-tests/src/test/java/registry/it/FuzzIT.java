@@ -144,8 +144,9 @@ final class FuzzIT {
                     .isEqualTo("value " + i);
         }
         assertThat(get(agent, "/v1/catalog/service/keep")).as("catalog").hasSize(100);
-        // Do not filter with ?passing. An input may have created a failing node check that cannot
-        // be deregistered because its ID is not valid in a URL.
+        // Read the service's own checks instead of using ?passing, which also considers node
+        // checks. A fuzz input may have created a failing node check that cannot be deregistered,
+        // because its ID is not valid in a URL.
         JsonNode checks = get(agent, "/v1/health/checks/keep-local");
         assertThat(checks).as("checks of the local service").hasSize(1);
         assertThat(checks.get(0).get("Status").asText()).isEqualTo("passing");

@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 
 /**
  * A generator of malformed HTTP requests, many of them mutations of recorded valid requests. The
- * requests never refer to the baseline data (names that start with {@code keep}), never stop the
- * agent, and never make it connect to an address other than 127.0.0.1.
+ * requests never refer to the baseline data (names that start with {@code keep}) and never stop the
+ * agent. Their checks target only 127.0.0.1 or placeholder host names such as {@code x}.
  */
 final class FuzzInputs {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -163,8 +163,8 @@ final class FuzzInputs {
                 method.equals("DELETE")
                         || path.contains("/operator/") && !method.equals("GET")
                         || path.contains("/snapshot")
-                        // If a mutation removed or emptied its key, a delete-tree operation would
-                        // delete all keys.
+                        // A delete-tree operation would delete all keys if the fuzzer removed or
+                        // emptied its key.
                         || request.path("body").toString().contains("delete-tree");
         if (!request.has("method") || changesMembership || streams || blocks || destructive) {
             return;

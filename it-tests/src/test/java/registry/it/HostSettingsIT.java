@@ -93,9 +93,9 @@ final class HostSettingsIT {
         Path wrapper =
                 script(
                         "starter",
-                        // Run the probe once to record the expected settings. Reset SIGHUP and
-                        // SIGINT to their default handling for this run. Script checks always get
-                        // the default handling, even if the agent was started under nohup.
+                        // Run the probe once to record the expected settings. Script checks get the
+                        // default handling of SIGHUP and SIGINT even if the agent was started under
+                        // nohup, so reset both signals for this run too.
                         "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT %s %s/wanted\nexec %s \"$@\"\n"
                                 .formatted(probe, directory, consul));
         var check =

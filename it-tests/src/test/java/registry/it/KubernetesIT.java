@@ -120,7 +120,8 @@ class KubernetesIT {
 
     @Test
     void clusterSurvivesRollingRestartLostQuorumAndFullRestart() throws Exception {
-        // Bootstrap. The first pod is alive but cannot become ready alone.
+        // Bootstrap. The first pod passes its startup probe. It cannot become ready until other
+        // pods start, because there is no leader.
         String first = podNames.getFirst();
         start(first);
         eventually(() -> assertThat(probe(first, "startupProbe").status()).isEqualTo(200));
@@ -228,8 +229,8 @@ class KubernetesIT {
         process.destroy();
         assertThat(process.waitFor(TIMEOUT)).as("%s exits on SIGTERM", name).isTrue();
         assertThat(process.exitValue()).isZero();
-        // Take the pod's network interface down. Packets to the old address are then dropped
-        // instead of refused, as they are after Kubernetes deletes a pod.
+        // After Kubernetes deletes a pod, packets to its address are dropped instead of refused.
+        // Simulate this by taking the pod's network interface down.
         var removeAddress = new ArrayList<>(network.commandPrefix(pods.remove(name).address()));
         removeAddress.addAll(List.of("ip", "link", "set", "eth0", "down"));
         run(removeAddress.toArray(String[]::new));

@@ -147,8 +147,8 @@ final class LockIT {
     }
 
     /**
-     * The child process must be terminated if the session cannot be renewed. The agent may be
-     * partitioned from the servers, which may already have released the lock.
+     * The child process must be terminated if the session cannot be renewed. The agent may be cut
+     * off from the servers, and they may already have released the lock.
      */
     @Test
     void terminatesChildWhenSessionCannotBeRenewed() throws Exception {

@@ -19,8 +19,8 @@ import registry.common.client.RegistryClient;
  * A load generator that writes from several threads as fast as the agent responds, and records the
  * acknowledged writes. It writes catalog registrations, agent service registrations and KV entries
  * in equal parts. Each object is written by only one thread, which stores an increasing sequence
- * number in it. An acknowledged write is therefore lost if its object is missing or has a lower
- * sequence number.
+ * number in it. An acknowledged write has therefore been lost if its object is missing or has a
+ * lower sequence number than that write.
  */
 final class RegistrationLoad implements AutoCloseable {
     private static final int THREADS = 12;

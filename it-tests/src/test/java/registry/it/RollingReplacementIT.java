@@ -35,10 +35,10 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * Replaces the hosts, certificates, gossip key and data of a running cluster one at a time under
- * steady load. The cluster has three servers, client agents with one instance of {@code web} each,
- * and HAProxy managed by {@code registry-haproxy}. The order of the steps is random and can be
- * reproduced with the {@code registry.seed} system property.
+ * Replaces the parts of a running cluster under steady load. Each step replaces one part, such as a
+ * host, a certificate, the gossip key or the data. The cluster has three servers, client agents
+ * with one instance of {@code web} each, and HAProxy managed by {@code registry-haproxy}. The order
+ * of the steps is random and can be reproduced with the {@code registry.seed} system property.
  *
  * <p>After each step, the catalog, DNS, HAProxy and the health summary must match the expected
  * state. No request through HAProxy may fail, because most instances are available at all times.

@@ -60,7 +60,8 @@ final class SnapshotIT {
     }
 
     /**
-     * Asserts that all keys were written by the same call to {@link #fill}, and returns its seed.
+     * Asserts that all keys were written by the same call to {@link #fill}, and returns the seed of
+     * that call.
      */
     private static long verifiedSeed(AgentProcess agent) throws Exception {
         long seed = Long.parseLong(agent.client().get("/v1/kv/which?raw", TIMEOUT).text());

@@ -49,9 +49,9 @@ final class UnauthenticatedLoadIT {
 
     /**
      * The minimum interval between new attack connections, which allows at most 500 connections per
-     * second in total. The attackers are rate limited because they share the CPUs with the agents.
-     * {@code NANOS_PER_BYTE} adds a delay that limits the initial data of these connections to 20
-     * MB per second.
+     * second in total. The interval grows by {@code NANOS_PER_BYTE} for each initial byte that a
+     * connection sends, which limits this data to 20 MB per second. The attackers are rate limited
+     * because they share the CPUs with the agents.
      */
     private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 
@@ -236,7 +236,8 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * Runs the attacks and measures the latency of legitimate requests for the given duration.
+     * Runs the attacks for the given duration. Meanwhile, measures the latency of legitimate
+     * requests.
      *
      * @param baseline the agent that receives only legitimate requests
      */

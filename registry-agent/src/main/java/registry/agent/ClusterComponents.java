@@ -228,9 +228,8 @@ final class ClusterComponents {
     }
 
     /**
-     * Returns the reason for a rejected handshake with a {@code retry_join_wan} server that is
-     * still being discovered, or an empty result if there was no such rejection. Either side may
-     * have rejected the handshake.
+     * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or
+     * empty if none was rejected. Servers that have already been discovered are ignored.
      */
     Optional<String> datacenterRejection() {
         return datacenters == null ? Optional.empty() : datacenters.rejectionReason();

@@ -19,9 +19,9 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.DiskIo;
 
 /**
- * A periodic check for problems that an operator has to fix: a nearly full disk, a Consul service
- * that would replace this agent at the next boot, blocked gossip traffic, or a rejected connection
- * to another datacenter.
+ * A periodic check for problems that an operator has to fix. It detects a nearly full disk, blocked
+ * gossip traffic, and a rejected connection to another datacenter. It also detects an enabled
+ * systemd unit that may start Consul instead of this agent at the next boot.
  *
  * @param thread the thread that runs the checks until it is interrupted
  * @param wakeUps the semaphore that is released to run the checks before the next interval
@@ -136,7 +136,7 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
                     // Report the threshold instead of the actual usage, because a warning is
                     // logged and gossiped again whenever its text changes.
                     : Optional.of(
-                            "the disk that holds data_dir is more than %d%% full: %s"
+                            "the disk that holds data_dir is at least %d%% full: %s"
                                     .formatted(MAX_DISK_USAGE_PERCENT, dataDir));
         } catch (IOException e) {
             return Optional.of("failed to read disk usage of data_dir: " + e);

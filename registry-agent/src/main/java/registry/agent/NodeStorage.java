@@ -62,7 +62,8 @@ final class NodeStorage {
         try {
             database = Database.open(config, directory.path());
         } catch (DamagedDatabaseException e) {
-            status.starting("the local database is damaged; recovery is waiting for a leader");
+            status.starting(
+                    "the local database is damaged and will be replaced when a leader is reachable");
             var recovery = new DatabaseRecovery(config, directory.path(), e);
             member = recovery.run(this::gossip, tls, keyring);
             database = Database.open(config, directory.path());

@@ -35,11 +35,11 @@ final class SecurityReport {
         }
         if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
             log.warn(
-                    "primary_datacenter is set without verify_server_hostname, so a host "
-                            + "with a client certificate or the gossip key may be able to pose "
-                            + "as a server at a retry_join_wan address and obtain "
-                            + "acl.tokens.replication; enable verify_server_hostname on this "
-                            + "server");
+                    "primary_datacenter is set without verify_server_hostname, so "
+                            + "acl.tokens.replication could be sent to a host that impersonates a "
+                            + "server at a retry_join_wan address. That host needs only the "
+                            + "gossip key or any certificate from your CA. Enable "
+                            + "verify_server_hostname on this server");
         }
     }
 
@@ -49,7 +49,7 @@ final class SecurityReport {
         String name = port == Port.RPC ? "server RPC" : "gossip";
         if (isOpen && !InetAddress.ofLiteral(bindAddress).isLoopbackAddress()) {
             log.warn(
-                    "{} port admits unauthenticated peers, which can {}; create a key with \"registry keygen\", set encrypt, and leave encrypt_verify_incoming enabled: port={} {}",
+                    "{} port admits unauthenticated peers, which can {}. To require authentication, create a gossip key with \"registry keygen\", set encrypt, and leave encrypt_verify_incoming enabled: port={} {}",
                     name,
                     port == Port.RPC ? "read and write all data" : "join the cluster",
                     number,
@@ -65,7 +65,7 @@ final class SecurityReport {
         if (!deniesByDefault && admission.roleWithoutCertificate(Port.RPC, false) == Role.CLIENT) {
             log.warn(
                     "auto_encrypt.allow_tls lets unauthenticated peers read and write all "
-                            + "data; either set encrypt with encrypt_verify_incoming enabled, "
+                            + "data; require a gossip key (encrypt and encrypt_verify_incoming), "
                             + "or enable ACLs with default_policy \"deny\": port={}",
                     config.ports().server());
         }

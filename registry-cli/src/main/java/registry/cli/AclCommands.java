@@ -92,8 +92,8 @@ final class AclCommands {
                 all -> {
                     if (all.isEmpty()) {
                         terminal.printError(
-                                "Neither this agent nor the current leader has "
-                                        + "recorded an ACL denial since it started.");
+                                "No ACL denials are recorded on this agent or on the current "
+                                        + "leader. Denials are not kept across restarts.");
                         return;
                     }
                     var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");

@@ -19,7 +19,10 @@ final class AclFormatter {
 
     private AclFormatter() {}
 
-    /** Returns {@code LABEL: value}, with the label padded to the given width. */
+    /**
+     * Returns {@code LABEL: value}, padded with spaces so that the value starts at offset {@code
+     * width}.
+     */
     private static String line(int width, String label, String value) {
         return (label + ":").concat(" ".repeat(width - label.length() - 1)) + value;
     }

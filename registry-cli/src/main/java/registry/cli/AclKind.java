@@ -122,9 +122,8 @@ enum AclKind {
      * <p>For a token, a field is preserved unless a flag sets it. A list is also preserved if its
      * merge flag, such as {@code -merge-policies}, is set.
      *
-     * <p>For a policy or role, lists of policies and identities are always preserved, and flags add
-     * to them. Any other field is preserved unless a flag sets it. If {@code -no-merge} is set,
-     * nothing is copied.
+     * <p>For a policy or role, nothing is copied if {@code -no-merge} is set. Otherwise, flags add
+     * to the existing lists of policies and identities, and replace any other field that they set.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         Map<String, List<String>> lists =

@@ -209,7 +209,7 @@ final class AuthMethodCommands {
                 body.set("Config", Json.tree(terminal.data(flags.get("config"))));
             } catch (UncheckedIOException e) {
                 throw new CommandException(
-                        "The -config value, file or standard input is not valid JSON: "
+                        "The configuration given with -config is not valid JSON: "
                                 + e.getMessage());
             }
         }

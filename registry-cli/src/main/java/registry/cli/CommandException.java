@@ -37,7 +37,7 @@ final class CommandException extends RuntimeException {
     }
 
     /**
-     * Returns an exception for invalid arguments that prints the usage to standard output, as
+     * Returns an exception for invalid arguments. The usage is printed to standard output, as
      * Consul does for some commands.
      */
     static CommandException usageErrorOnStdout(String message) {

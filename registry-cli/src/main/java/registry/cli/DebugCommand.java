@@ -30,7 +30,7 @@ final class DebugCommand {
                     "/v1/operator/raft/configuration",
                     "/v1/catalog/nodes");
 
-    /** The endpoints that are captured at every interval. */
+    /** The endpoints whose responses are captured once per {@code -interval}. */
     private static final List<String> PERIODIC_PATHS =
             List.of("/v1/agent/metrics", "/v1/status/leader", "/debug/pprof/goroutine");
 

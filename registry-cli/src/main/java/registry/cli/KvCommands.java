@@ -229,8 +229,8 @@ final class KvCommands {
     }
 
     /**
-     * Imports in two passes: the first validates the whole input, and the second writes the
-     * entries.
+     * Imports the entries in two passes. The first pass checks that the whole input can be decoded,
+     * and the second writes the entries.
      */
     private static void importEntries(
             Flags flags, Terminal terminal, AgentConnection agent, Source source)

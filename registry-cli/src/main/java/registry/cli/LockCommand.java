@@ -27,7 +27,7 @@ final class LockCommand {
     private static final int CHILD_FAILED = 2;
     private static final String LOCK_LOST_MESSAGE = "Lock lost, killing child";
     private static final String RENEWAL_OVERDUE_MESSAGE =
-            ("The session was not renewed for %d s, so another client may acquire "
+            ("The session was not renewed for %d s, so another client might acquire "
                             + "the lock. Killing the child process.")
                     .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds());
 
@@ -45,7 +45,7 @@ final class LockCommand {
     private final Terminal terminal;
     private final boolean verbose;
 
-    /** The thread that runs the command. Interrupting it terminates the child. */
+    /** The thread that runs {@code registry lock}. Interrupting it terminates the child process. */
     private final Thread command = Thread.currentThread();
 
     private LockCommand(Terminal terminal, boolean verbose) {
@@ -200,8 +200,8 @@ final class LockCommand {
     }
 
     /**
-     * Starts a thread that terminates the child when {@code wait} returns. Interrupting that thread
-     * cancels the wait and leaves the child running.
+     * Starts a thread that triggers termination of the child process when {@code wait} returns.
+     * Interrupting the new thread cancels the wait and leaves the child running.
      */
     private Thread terminateAfter(Wait wait, String cause) {
         return Thread.startVirtualThread(() -> {

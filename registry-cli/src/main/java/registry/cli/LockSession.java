@@ -11,7 +11,10 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
-/** The session that holds a lock. It is renewed in the background until it is closed. */
+/**
+ * The session that holds a lock. A background thread renews the session until {@link #close} is
+ * called.
+ */
 final class LockSession implements AutoCloseable {
     /**
      * The session's TTL, which equals the default lock-delay. If this node fails, the servers may

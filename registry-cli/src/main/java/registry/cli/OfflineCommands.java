@@ -113,8 +113,9 @@ final class OfflineCommands {
     }
 
     /**
-     * Prints the compatible Consul version in Consul's format, which scripts parse. If no flags are
-     * given, the launcher script prints the version itself without starting a JVM.
+     * Prints the Consul version that this build is compatible with. The output uses Consul's
+     * format, because scripts parse it. If no flags are given, the launcher script prints the
+     * version without starting a JVM.
      */
     static void version(Flags flags, Terminal terminal, AgentConnection agent) {
         switch (flags.get("format", "pretty")) {

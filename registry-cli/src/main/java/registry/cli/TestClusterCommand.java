@@ -48,7 +48,8 @@ final class TestClusterCommand {
      *
      * <ol>
      *   <li>It creates the cluster's directory and prints the path.
-     *   <li>It reads process IDs from its standard input and sends SIGCONT to those processes.
+     *   <li>It reads process IDs from its standard input and sends SIGCONT to those processes. This
+     *       resumes any agents that a test has frozen.
      *   <li>When its standard input is closed, it kills the agents and their check processes and
      *       deletes the directory. This happens at the latest when this JVM exits.
      * </ol>
@@ -70,8 +71,8 @@ final class TestClusterCommand {
             """;
 
     /**
-     * The configuration shared by all agents. With gossip encryption, agents need no tokens to
-     * register their own nodes.
+     * The configuration shared by all agents. It enables gossip encryption, which lets agents
+     * register their own nodes without an ACL token.
      */
     private static final String SETTINGS =
             """

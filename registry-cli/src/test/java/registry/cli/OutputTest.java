@@ -136,10 +136,9 @@ class OutputTest {
 
     @Test
     void showsNoProgressWithoutTerminal() {
-        // The terminal below is not interactive, so its progress line must never be drawn. To let
-        // the initial delay of that line elapse, the test runs a separate export whose standard
-        // error is interactive. The stub agent delays its response until that export has drawn its
-        // own progress line twice.
+        // The terminal below is not interactive, so it must never show progress. Progress normally
+        // appears after a delay. To wait out that delay, run an export on a second, interactive
+        // terminal. The stub agent responds only after the export has drawn its progress twice.
         var terminal = new Terminal(System.in, System.out, System.err, Map.of(), false, false);
         var wasDrawn = new AtomicBoolean();
         try (var _ = Progress.start(terminal, () -> String.valueOf(wasDrawn.getAndSet(true)))) {

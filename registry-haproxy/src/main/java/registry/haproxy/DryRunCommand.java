@@ -50,7 +50,7 @@ final class DryRunCommand {
         } catch (IOException e) {
             printConfig(renderer, slotLayout, Map.of());
             System.out.printf(
-                    "# HAProxy is not responding on %s. It would start with the configuration above.%n",
+                    "# HAProxy is not responding on %s. The configuration above is the one that HAProxy would start with.%n",
                     socket);
         }
         return 0;

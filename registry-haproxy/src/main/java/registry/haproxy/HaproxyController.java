@@ -164,9 +164,9 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Applies a new configuration. The components keep the paths and the metrics address that they
-     * were created with, and the generated HAProxy configuration must use the same paths. Changes
-     * to these settings are therefore logged and ignored until the controller restarts.
+     * Applies a new configuration. Changes to the paths or the metrics address are logged and
+     * ignored until the controller restarts. The running components keep their original values, and
+     * the generated HAProxy configuration must use the same paths as those components.
      */
     void updateConfig(ControllerConfig config) {
         notifier.reloading();

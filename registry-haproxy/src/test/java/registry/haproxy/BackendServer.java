@@ -81,7 +81,7 @@ final class BackendServer implements AutoCloseable {
         stallsChecks = true;
     }
 
-    /** Makes later requests for {@code /health} fail with 503, as they do on a database replica. */
+    /** Makes later requests for {@code /health} fail with status 503. */
     void failChecks() {
         failsChecks = true;
     }

@@ -18,9 +18,9 @@ import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests the existing connections of old workers after an operator reloads HAProxy, and server
- * updates after a reload when the user's stats socket lacks {@code level admin}. Old workers must
- * route and drain connections in the same way as the current worker.
+ * Tests the controller after an operator reloads HAProxy. Old workers must route and drain their
+ * existing connections in the same way as the current worker. Server updates must work even if the
+ * user's stats socket lacks {@code level admin}.
  */
 final class ControllerReloadTest extends ControllerFixture {
     @Test
@@ -131,10 +131,9 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     /**
-     * When an instance is removed, an old worker's connections to it must be closed. For the
-     * service {@code db}, this happens immediately, because it uses {@code on-marked-down
-     * shutdown-sessions}. For the service {@code drained}, it happens when the drain time has
-     * passed.
+     * When an instance is removed, an old worker's connections to that instance must be closed. The
+     * service {@code db} uses {@code on-marked-down shutdown-sessions}, so its connections close
+     * immediately. The connections of the service {@code drained} close after the drain time.
      */
     @Test
     void closesOldWorkerConnectionsToRemovedInstance() throws Exception {

@@ -20,9 +20,9 @@ public final class RealHaproxy {
     private RealHaproxy() {}
 
     /**
-     * Returns the path of the HAProxy binary. The system property {@code haproxy} overrides the
-     * default path. If HAProxy is missing, fails the test instead of skipping it, because a skipped
-     * test would go unnoticed.
+     * Returns the path of the HAProxy binary. The path in the system property {@code haproxy} is
+     * tried first. If HAProxy is missing, this method fails the test instead of skipping it,
+     * because a skipped test would go unnoticed.
      */
     public static String binary() {
         return Stream.of(

@@ -8,6 +8,6 @@ public enum Consistency {
      * The leader first confirms its leadership with a quorum, which makes the query linearizable.
      */
     CONSISTENT,
-    /** Any server may serve the query, and reports the age of its state. */
+    /** Any server may serve the query. The response reports the age of that server's state. */
     STALE
 }

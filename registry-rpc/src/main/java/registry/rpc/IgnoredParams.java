@@ -9,9 +9,9 @@ import java.util.stream.Collectors;
  * The names of the URL parameters that an agent has dropped from a write. An agent drops every
  * parameter that its version of the route does not declare.
  *
- * <p>Like Consul, the agent ignores unknown parameters. It cannot tell a harmless parameter from
- * one that a newer version has introduced, so it reports the names to the leader. The leader
- * rejects the write if its own version of the route declares one of them.
+ * <p>Like Consul, the agent ignores unknown parameters. The agent cannot distinguish a harmless
+ * parameter from one that a newer version has introduced, so it reports the dropped names to the
+ * leader. The leader rejects the write if its own version of the route declares one of them.
  */
 public final class IgnoredParams {
     /**
@@ -21,9 +21,9 @@ public final class IgnoredParams {
     public static final String PARAM = "_ignored";
 
     /**
-     * The syntax of the parameter names that write routes declare. A name with any other syntax
-     * cannot belong to a write route, so it is not reported. The length limit also bounds the size
-     * of the reported list, because a URL has at most 1,000 parameters.
+     * The pattern that every parameter name of a write route matches. Other names are not reported
+     * to the server. A URL has at most 1,000 parameters, so limiting the length of each name also
+     * limits the size of the reported list.
      */
     private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
 

@@ -27,8 +27,8 @@ import registry.rpc.transport.PeerDialer;
  */
 public final class RemoteServer implements RpcTarget, AutoCloseable {
     /**
-     * The margin that is added to a request's maximum processing time when its timeout is computed.
-     * It is also the entire timeout of a cancellation or a chunk fetch.
+     * The time that a request's timeout allows in addition to the server's maximum processing time.
+     * Cancellations and chunk fetches use this value as their entire timeout.
      */
     private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
@@ -125,7 +125,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      */
     public void abandon() {
         for (CompletableFuture<byte[]> response : retriableRequests) {
-            response.completeExceptionally(new IOException("timed out waiting for a response"));
+            response.completeExceptionally(new IOException("stopped waiting for a response"));
         }
     }
 

@@ -22,8 +22,8 @@ public record RequestId(String client, long number, long oldest, boolean isRetry
     }
 
     /**
-     * Returns a copy that is marked as a retry. It is used after an attempt with an unknown
-     * outcome.
+     * Returns a copy that is marked as a retry. The client sends this copy if the outcome of an
+     * earlier attempt is unknown.
      */
     public RequestId asRetry() {
         return new RequestId(client, number, oldest, true);

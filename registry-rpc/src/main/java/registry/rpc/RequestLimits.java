@@ -24,16 +24,19 @@ public record RequestLimits(BodyLimits bodies) {
     static final int MAX_PARAMETERS = 1024;
     static final int MAX_PARAMETERS_LENGTH = 128 << 10;
 
-    /** The maximum length of the RPC method name and of the client address. The agent sets both. */
+    /**
+     * The maximum length of the RPC method name and of the client address. Both values come from
+     * the agent, not from the HTTP client.
+     */
     private static final int MAX_HEADER_LENGTH = 256;
 
     private static final int MAX_TXN_OPS = 128;
     private static final int MAX_QUOTED_LENGTH = 64;
 
     /**
-     * Checks the size of everything in a request except its body, and rejects a body on a query
-     * that takes none. These limits are not configurable, so an agent can also apply them before it
-     * sends the request to a server.
+     * Checks the size of everything in a request except its body, and rejects a body if the request
+     * is a query that does not accept one. These limits are not configurable, so an agent can also
+     * apply them before it sends the request to a server.
      *
      * @throws ApiException {@code BAD_REQUEST} if a limit is exceeded or the body is not allowed
      */

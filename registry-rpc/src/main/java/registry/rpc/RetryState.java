@@ -71,7 +71,8 @@ public final class RetryState {
      * @param maxServerLeaderWaitMillis how long a server may itself wait for a leader during one
      *     attempt; must not be negative
      * @param maxProcessingTime how long a server may need to respond, such as the wait time of a
-     *     blocking query; used only to compute the cutoff for deadline resets
+     *     blocking query. It is used only to limit the period in which a slow attempt can extend
+     *     the retry deadline.
      */
     public RetryState(
             @Nullable RequestId requestId,
@@ -133,8 +134,8 @@ public final class RetryState {
                                         + TimeUnit.MILLISECONDS.toNanos(maxServerLeaderWaitMillis)
                         && nowNanos - resetCutoffNanos < 0;
         if (shouldResetDeadline) {
-            // The attempt was slow, so the server presumably had a leader until shortly before the
-            // failure. Give the request the full leader wait timeout again.
+            // The attempt took longer than a server waits for a leader, so the server probably had
+            // a leader for part of that time. Restart the request's leader wait timeout.
             retryDeadlineNanos = nowNanos + leaderWaitTimeoutNanos;
         }
         if (error.kind() == Kind.UNKNOWN && requestId != null) {

@@ -48,9 +48,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     public static final int LEADER_WAIT_TIMEOUT_MILLIS = 7_000;
 
     /**
-     * The longest time that a server is expected to need for a write. {@link RetryState} uses this
-     * value to compute the cutoff after which slow attempts no longer extend the retry deadline. It
-     * is not the write timeout, which {@link RemoteServer} enforces.
+     * The longest time that a server is expected to need for a write. Once a write has been pending
+     * for somewhat longer than this, {@link RetryState} stops extending its retry deadline. The
+     * write timeout is a separate limit, which {@link RemoteServer} enforces.
      */
     private static final Duration MAX_WRITE_PROCESSING_TIME = Duration.ofSeconds(30);
 
@@ -63,9 +63,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     protected static final long IDLE_CHECK_INTERVAL_MILLIS = 2_000;
 
     /**
-     * The delay between waking the health check thread and running a check. The delay gives a new
-     * connection time to become usable. A short write can also complete during the delay, which
-     * makes the check unnecessary.
+     * How long the health check thread waits after it is woken, before it checks the servers. The
+     * delay gives a new connection time to become usable. It also avoids a needless check if the
+     * write that woke the thread finishes quickly.
      */
     private static final long WAKEUP_DELAY_MILLIS = 50;
 
@@ -117,7 +117,10 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      */
     protected abstract int maxServerLeaderWaitMillis();
 
-    /** Returns whether writes need a request ID because more than one server could apply them. */
+    /**
+     * Returns whether writes need a request ID. An ID is needed if a write could be retried on
+     * another server.
+     */
     protected boolean requiresRequestIds() {
         return true;
     }
@@ -128,9 +131,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     /**
-     * Sends a request on behalf of another process. That process runs its own retry loop, so it
-     * limits how long this client may wait for a leader. Blocks and fails like {@link
-     * #call(ServerRequest)}.
+     * Sends a request on behalf of another process. The sender runs its own retry loop, and
+     * therefore sets a limit on how long this client may wait for a leader. Blocks and fails like
+     * {@link #call(ServerRequest)}.
      *
      * @param leaderWaitMillis the limit set by the sender; clamped to between 0 and {@link
      *     #LEADER_WAIT_TIMEOUT_MILLIS}

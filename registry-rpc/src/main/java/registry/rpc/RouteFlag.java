@@ -40,14 +40,14 @@ public enum RouteFlag {
     /** The body may be too large for memory, so the handler streams it. */
     UPLOAD,
     /**
-     * The route reads the replicated state. A server first tries to serve the request on the thread
-     * that parsed its headers. Avoiding the handoff to another thread saves a third of the CPU
-     * time.
+     * The route reads the replicated state. If the request has no body, a server first tries to
+     * serve it on the thread that parsed its headers. Avoiding the handoff to another thread saves
+     * a third of the CPU time.
      */
     READ,
     /**
-     * The query reads the catalog: {@code discovery_max_stale} applies, and the response has the
-     * header {@code X-Consul-Effective-Consistency}.
+     * The query reads the catalog or prepared queries. {@code discovery_max_stale} applies, and the
+     * response has the header {@code X-Consul-Effective-Consistency}.
      */
     DISCOVERY,
     /** The response has node or service addresses, which {@code translate_wan_addrs} rewrites. */
@@ -61,6 +61,6 @@ public enum RouteFlag {
     AGENT_HANDLER,
     /** The route supports blocking queries ({@code ?index} or {@code ?hash}). */
     WAITS,
-    /** The route is called thousands of times per second, so it bypasses Javalin. */
+    /** The route may be called very frequently, so it bypasses Javalin to reduce overhead. */
     FREQUENT
 }

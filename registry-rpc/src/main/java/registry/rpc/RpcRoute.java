@@ -63,7 +63,7 @@ public interface RpcRoute {
     /**
      * Returns the query parameters that the handler reads, apart from {@code dc} and {@code
      * pretty}. Agents drop any parameter that the route does not accept. A parameter with a leading
-     * underscore is set by the agent and is never taken from the URL.
+     * underscore is set internally and is never taken from the URL.
      */
     List<String> params();
 

@@ -17,8 +17,8 @@ import registry.api.json.Json;
  */
 public interface ServerClient {
     /**
-     * A base for decorators. Each method that the decorator does not override passes its call on to
-     * {@link #serverClient}, either directly or through {@code call}.
+     * A base interface for decorators. By default, its methods delegate to the client that {@link
+     * #serverClient} returns.
      */
     interface Forwarding extends ServerClient {
         /** Returns the delegate. */
@@ -124,7 +124,10 @@ public interface ServerClient {
         return "";
     }
 
-    /** Returns the RPC addresses of the known voters as {@code ip:port}. */
+    /**
+     * Returns the RPC addresses of the voters as {@code ip:port}. If no server reports the voters,
+     * a client agent returns the addresses of all servers that it knows.
+     */
     default List<String> peers() {
         return List.of();
     }

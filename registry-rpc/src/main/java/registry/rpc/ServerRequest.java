@@ -73,7 +73,7 @@ public record ServerRequest(
 
     /**
      * Returns a non-blocking request for another route. The new request inherits this request's
-     * datacenter, consistency mode, credential and client.
+     * datacenter, consistency mode, credential and HTTP client identity.
      */
     public ServerRequest derive(RpcRoute route, String name, Map<String, List<String>> params) {
         return new ServerRequest(
@@ -319,7 +319,7 @@ public record ServerRequest(
         }
     }
 
-    /** Returns an upper bound on the heap that this request's data occupies, in bytes. */
+    /** Returns the estimated heap size of the name, token, parameters and body, in bytes. */
     public long heapBytes() {
         long bytes = Strings.heapBytes(name) + Strings.heapBytes(token()) + body.length;
         for (Map.Entry<String, List<String>> param : params.entrySet()) {

@@ -35,8 +35,8 @@ public final class WriteContext {
     }
 
     /**
-     * Returns the current write's ID if this attempt is a retry and has not proposed a command yet.
-     * Otherwise returns empty.
+     * Returns the request ID of the write that the current thread is handling, if the write is a
+     * retry and this attempt has not proposed a Raft command yet. Otherwise returns empty.
      */
     public static Optional<RequestId> unloggedRetry() {
         return CURRENT.isBound() && CURRENT.get().id.isRetry() && CURRENT.get().parts == 0

@@ -104,9 +104,9 @@ final class AccessControl implements AclFilter {
     /**
      * Returns whether the response should report that ACLs filtered its results.
      *
-     * <p>If the request names a service or node that the caller may not read, the result depends
-     * only on the caller's permissions. This prevents the caller from finding out whether that
-     * service or node exists.
+     * <p>If the request names a service or node that the caller may not read, the return value
+     * depends only on the caller's permissions and ignores {@code hidden}. This prevents the caller
+     * from finding out whether that service or node exists.
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {
@@ -126,9 +126,9 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Returns the blocking query indexes that the caller may see. If the caller may not read the
-     * requested service, that service's index is omitted, because it would reveal that the service
-     * exists.
+     * Returns the blocking query indexes that the caller may see. The index of the requested
+     * service is omitted if the caller may not read that service. Otherwise, the index would reveal
+     * that the service exists.
      */
     private PSortedMap<String, Long> indexes(
             State state, Authorizer caller, ServerRequest request) {

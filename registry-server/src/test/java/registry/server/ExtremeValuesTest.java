@@ -126,7 +126,8 @@ class ExtremeValuesTest {
                     "DELETE /v1/operator/raft/peer",
                     "POST /v1/operator/raft/transfer-leader",
                     "PUT /v1/acl/replication",
-                    // These need a signed JWT. LoginTest covers them.
+                    // Login needs a signed JWT, and logout needs a token from a login. LoginTest
+                    // covers both routes.
                     "POST /v1/acl/login",
                     "POST /v1/acl/logout",
                     // These are the catch-all routes for unsupported ACL endpoints.
@@ -203,8 +204,8 @@ class ExtremeValuesTest {
                     entry("Parts", List.of("1")));
 
     /**
-     * The fields that identify an object. Requests omit them because the server assigns them, but
-     * commands include them.
+     * The fields that identify an object. Generated requests omit these fields, because the server
+     * assigns the IDs. Generated Raft commands include them.
      */
     private static final Set<String> ID_FIELDS =
             Set.of(
@@ -451,8 +452,9 @@ class ExtremeValuesTest {
                     if (op instanceof FeatureLevelOp.Raise(int level)
                             && level > Features.SUPPORTED_LEVEL) {
                         neverApplied.remove(type);
-                        continue; // Skip this command, because raising the feature level above the
+                        // Skip this command, because raising the feature level above the
                         // supported level halts the server.
+                        continue;
                     }
                     boolean deduplicated = !firstPass && i % 3 == 0;
                     RequestId id = deduplicated ? new RequestId("client", ++number, number) : null;

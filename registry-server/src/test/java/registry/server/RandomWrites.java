@@ -17,7 +17,8 @@ public final class RandomWrites {
     private RandomWrites() {}
 
     /**
-     * Returns queries for everything that these writes can change, and for names that never exist.
+     * Returns catalog, health, session and KV queries. They cover the names that {@link #writeOne}
+     * uses, and one name that it never uses.
      */
     public static List<ServerRequest> queries() {
         var all = new ArrayList<ServerRequest>();
@@ -90,7 +91,8 @@ public final class RandomWrites {
             String session = test.createSession(requested);
             test.kv(new KvWrite(KvWrite.Verb.LOCK, key, new byte[] {'l'}, 0, 0, session));
         } catch (ApiException e) {
-            // The node or its check does not exist, or the check is critical.
+            // The session cannot be created if the node or its check does not exist, or if the
+            // check is critical.
         }
     }
 }

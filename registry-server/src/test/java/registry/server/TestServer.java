@@ -293,8 +293,8 @@ public final class TestServer implements AutoCloseable {
     /**
      * Builds a query.
      *
-     * @param name the name in the request path. If the route takes a request body, this is the body
-     *     instead.
+     * @param name the name in the request path. For a route that takes a request body, the value is
+     *     sent as the body instead.
      * @param params query parameters such as {@code "tag=a"} or {@code "recurse"}. The special
      *     parameter {@code "token=secret"} sets the caller's token.
      */

@@ -241,8 +241,9 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Reads the fields of the given components and verifies that each can be converted to its
-     * component's type. Returns the unconverted JSON values, keyed by field name.
+     * Reads the JSON field for each of the given record components, and verifies that the value can
+     * be converted to the component's type. Returns the unconverted JSON values, keyed by field
+     * name.
      */
     private Map<String, JsonNode> rawFields(List<GoRecord.Component> parts) {
         var fields = new HashMap<String, JsonNode>();

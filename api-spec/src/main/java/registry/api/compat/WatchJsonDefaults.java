@@ -40,7 +40,10 @@ public final class WatchJsonDefaults {
         return all;
     }
 
-    /** Adds the missing fields to the check definitions in a list of service entries, in place. */
+    /**
+     * Fills in the missing fields of each check definition in a list of service entries. The list
+     * is modified in place.
+     */
     public static JsonNode entries(JsonNode entries) {
         entries.forEach(entry -> checks(entry.path("Checks")));
         return entries;

@@ -1,6 +1,9 @@
 package registry.api.json;
 
-/** Signals that JSON has a field or an enum constant that its Java type lacks. */
+/**
+ * Signals that a JSON document contains a field or an enum constant that the target Java type does
+ * not declare.
+ */
 public final class UnknownFieldException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -23,9 +23,10 @@ import registry.it.NodeLogs;
 import registry.it.Soak;
 
 /**
- * Verifies that new servers survive a power failure during bootstrap. One server or all servers
- * lose power up to a second after the data directory is created, or up to a second after the first
- * write is acknowledged. The servers must restart as one cluster and keep every acknowledged write.
+ * Verifies that new servers survive a power failure during bootstrap. Each round cuts the power of
+ * one server or of all servers. The power fails within a second of either the creation of a data
+ * directory or the first acknowledged write. The servers must restart as one cluster and keep every
+ * acknowledged write.
  */
 @ExtendWith(NodeLogs.class)
 final class BootstrapPowerLossIT {
@@ -51,8 +52,8 @@ final class BootstrapPowerLossIT {
         int roundNumber = 0;
         for (; shouldRunRound.test(roundNumber); roundNumber++) {
             try (Cluster cluster = Cluster.of(3).disks(64).prepare()) {
-                // One server loses power in every fourth round, and all servers do in the other
-                // rounds.
+                // In every fourth round, only one server loses power. In the other rounds, all
+                // servers lose power.
                 boolean singleVictim =
                         roundNumber % (FULL_OUTAGES_PER_CYCLE + 1) == FULL_OUTAGES_PER_CYCLE;
                 List<Node> victims =

@@ -46,7 +46,7 @@ final class ClientRestartIT {
             String before = state(server);
             assertThat(before).contains("\"Service\":\"web\"", session);
 
-            // A package upgrade replaces the runtime and then sends SIGTERM.
+            // Simulate a package upgrade, which replaces the Java runtime and then sends SIGTERM.
             Files.delete(java);
             Files.copy(javaHome.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
             restartAndCompare(client, "TERM", server, before);
@@ -57,7 +57,8 @@ final class ClientRestartIT {
             client.agent().reconfigure("leave_on_terminate", true);
             restartAndCompare(client, "TERM", server, before);
 
-            // With the default setting, SIGTERM makes a client agent leave.
+            // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent
+            // leave.
             client.agent().signal("TERM");
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
@@ -81,7 +82,8 @@ final class ClientRestartIT {
 
     /**
      * Returns the API responses for the passing instances of {@code web} and for the lock key. The
-     * responses include modify indexes, so even a temporary change alters the result.
+     * responses include modify indexes, so the result reveals even a change that was later
+     * reverted.
      */
     private static String state(Node server) throws Exception {
         return server.client().get("/v1/health/service/web?passing", TIMEOUT).text()

@@ -212,7 +212,7 @@ final class ClusterIT {
         }
     }
 
-    /** Returns the time to establish a TCP connection in milliseconds. */
+    /** Returns how many milliseconds it takes to establish a TCP connection. */
     private static int connectLatencyMillis(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
             String shellCommand =

@@ -315,8 +315,8 @@ final class ClusterIdentityIT {
             client.spawn();
             awaitCluster(client, "second recovery", "production");
 
-            // Stop the recovered cluster before starting the old servers, so that they never learn
-            // that they were replaced. The client must not return to the old servers, although
+            // Stop the recovered cluster before starting the old servers, so that the old servers
+            // never learn that they were replaced. The client must not return to them, even though
             // they are among its join addresses.
             cluster.kill(List.of(client, cluster.node("s1")));
             cluster.servers().subList(1, 3).forEach(Node::spawn);

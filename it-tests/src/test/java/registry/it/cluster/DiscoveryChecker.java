@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  *       test.
  *   <li><b>Accurate staleness.</b> A response must not claim to be fresher than it is. An index
  *       becomes outdated when any agent returns a higher index. A response with an outdated index
- *       must report an age ({@code X-Consul-LastContact}) of at least the time since then, minus a
- *       tolerance.
+ *       must report an age ({@code X-Consul-LastContact}) that is at least as long as the index has
+ *       been outdated, minus a tolerance.
  * </ol>
  *
  * <p>Times are values of {@link System#nanoTime}. This class is thread-safe.
@@ -113,8 +113,8 @@ final class DiscoveryChecker {
     }
 
     /**
-     * Makes the given instance the marker. The response to every query that is sent at or after
-     * {@code now} must list it.
+     * Sets the marker, an instance that is registered only in the cluster under test. The response
+     * to every query that is sent at or after {@code now} must list the marker.
      */
     synchronized void requireMarker(String instance, long now) {
         marker = instance;
@@ -155,7 +155,10 @@ final class DiscoveryChecker {
         pending.keySet().forEach(source -> reportDivergence(source, now));
     }
 
-    /** Checks a successful response against the three rules, and records any violation. */
+    /**
+     * Checks a successful response against the three rules in the class comment, and records any
+     * violation.
+     */
     synchronized void onResponse(Source source, long sent, long received, Response response) {
         if (checkCluster(source, sent, response) && source.query() != Query.DNS) {
             checkAge(source, sent, response);

@@ -111,8 +111,8 @@ final class DiscoveryWorkload extends Workload {
     }
 
     /**
-     * Registers a new marker instance through the given server, and requires all later responses to
-     * list it.
+     * Registers a new marker instance through the given server. Responses do not have to list the
+     * instance until {@link #requireMarker} is called.
      */
     void addMarker(Node server) {
         String address = "198.51.100." + (markers.size() + 1);
@@ -167,7 +167,10 @@ final class DiscoveryWorkload extends Workload {
         checker.expect(new Expectation(fault, agents, passing, either), expectedSince);
     }
 
-    /** Suspends the convergence rule while a fault is being injected or removed. */
+    /**
+     * Stops checking that responses converge on the expected instances. Call this while a fault is
+     * being injected or removed.
+     */
     void expectNothing() {
         checker.expectNothing();
     }

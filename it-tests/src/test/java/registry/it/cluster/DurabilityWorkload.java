@@ -67,7 +67,7 @@ final class DurabilityWorkload extends Workload {
         }
     }
 
-    /** Returns the number of writes that have been acknowledged so far. */
+    /** Returns the number of acknowledged writes that this workload still tracks. */
     long count() {
         return keys.size() + services.size() + 2L * deregisteredIds.size();
     }

@@ -21,9 +21,9 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Kills, freezes and partitions the leader while client agents send requests continuously. Verifies
- * that every request succeeds, that each write is applied exactly once, and that blocking queries
- * keep waking up.
+ * Kills the leader, freezes it, and partitions it from one client agent. Meanwhile, the client
+ * agents send requests continuously. Verifies that every request succeeds, that each write is
+ * applied exactly once, and that blocking queries keep waking up.
  */
 final class FailoverIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
@@ -31,7 +31,7 @@ final class FailoverIT {
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(10);
 
     /**
-     * The minimum duration of a fault, which is longer than it takes to detect an unresponsive
+     * The minimum duration of a fault. It gives the cluster enough time to detect an unresponsive
      * leader.
      */
     private static final Duration MIN_FAULT_DURATION = Duration.ofSeconds(4);
@@ -226,8 +226,8 @@ final class FailoverIT {
     }
 
     /**
-     * Waits for at least {@code minDelay}, and until each worker has completed 20 more requests or
-     * recorded an error.
+     * Waits until each worker has completed 20 more requests or recorded an error. The wait lasts
+     * at least {@code minDelay}.
      */
     private static void awaitProgress(List<Worker> workers, Duration minDelay) {
         var before = workers.stream().map(worker -> worker.successCount.get()).toList();

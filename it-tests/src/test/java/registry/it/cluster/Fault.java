@@ -53,7 +53,7 @@ enum Fault {
     enum Effect {
         /** The victims keep running and can reach a quorum. */
         CONNECTED,
-        /** The victims are stopped or cannot reach a quorum, but all other agents can. */
+        /** The victims are stopped or cut off from the quorum. All other agents can reach it. */
         DISCONNECTED,
         /** The victims may keep running or exit. */
         MAY_EXIT,

@@ -34,8 +34,8 @@ final class FreezeAfterRestartIT {
     private static final Duration FREEZE_DURATION = Duration.ofSeconds(8);
 
     /**
-     * How long the test waits after each round before it checks that no agent has exited. This is
-     * long enough for an agent to exit because of an unresolved name conflict.
+     * How long the test waits after each round before it checks that no agent has exited. An agent
+     * with an unresolved node name conflict would exit within this time.
      */
     private static final Duration NAME_CONFLICT_TIMEOUT = Duration.ofSeconds(12);
 
@@ -101,8 +101,8 @@ final class FreezeAfterRestartIT {
         frozen.forEach(Node::resume);
         long resumed = System.nanoTime();
         for (Node node : killed) {
-            // Startup time is excluded from the result, because on an overloaded host an agent may
-            // still be starting when the freeze ends.
+            // On an overloaded host, an agent may still be starting when the freeze ends. Wait for
+            // it, so that the measured time does not include its startup.
             node.agent().awaitReady();
         }
         long ready = System.nanoTime();

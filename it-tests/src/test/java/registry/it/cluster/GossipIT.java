@@ -252,8 +252,8 @@ final class GossipIT {
     }
 
     /**
-     * Verifies that only the majority side of a partition marks nodes as failed in the catalog. The
-     * majority can force a partitioned node to leave, and the node rejoins when the partition
+     * Verifies that only the majority side of a partition marks nodes as failed in the catalog.
+     * Also verifies that a node that the majority has forced to leave rejoins when the partition
      * heals.
      */
     @Test

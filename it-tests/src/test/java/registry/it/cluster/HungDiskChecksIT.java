@@ -69,9 +69,9 @@ final class HungDiskChecksIT {
             }
             awaitStatusOfAllChecks(observer, hung, "critical");
 
-            // A leadership transfer starts a new Raft term. JRaft must fsync that term, so it
-            // blocks on the server with the hung disk. Check results from that server must still
-            // reach the catalog.
+            // A leadership transfer starts a new Raft term. JRaft must fsync the new term, so JRaft
+            // blocks on a server with a hung disk. Check results from that server must still reach
+            // the catalog.
             transferLeadership(leader, observer);
             for (Node node : hung) {
                 put(node, "/v1/agent/check/pass/service:reported", "");

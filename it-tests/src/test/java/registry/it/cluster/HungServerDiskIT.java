@@ -19,10 +19,7 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/**
- * Verifies that the cluster keeps working while the disk of a server hangs, and reports the
- * problem.
- */
+/** Verifies that the cluster keeps working and reports the problem when a server's disk hangs. */
 @ExtendWith(NodeLogs.class)
 final class HungServerDiskIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);

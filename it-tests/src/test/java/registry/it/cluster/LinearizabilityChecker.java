@@ -22,8 +22,8 @@ import java.util.Set;
  * that observed a value must therefore be linearized before that value is overwritten. This
  * constraint prunes most of the search.
  *
- * <p>An operation is <em>indeterminate</em> if it received no response. It may take effect at any
- * time after its invocation, or never.
+ * <p>An operation is <em>indeterminate</em> if its outcome is unknown, for example because it
+ * received no response. It may take effect at any time after its invocation, or never.
  */
 final class LinearizabilityChecker {
     private static final long MAX_STEPS = 2_000_000;
@@ -180,9 +180,9 @@ final class LinearizabilityChecker {
         }
         Optional<Integer> observer = firstRemaining(observers, value);
         if (observer.isPresent()) {
-            // A remaining operation observed the current value. No other operation may change the
-            // value first, so this operation is the only candidate. It is either a swap or not yet
-            // eligible, because the loop above handles eligible reads.
+            // A remaining operation observed the current value. It must be linearized before the
+            // value changes, so it is the only candidate. The loop above handles eligible reads, so
+            // the candidate is either a swap or an operation that is not yet eligible.
             return observer.get() >= from
                             && observer.get() < end
                             && apply(operations.get(observer.get()), value).isPresent()

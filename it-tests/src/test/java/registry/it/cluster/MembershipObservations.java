@@ -27,9 +27,9 @@ final class MembershipObservations {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The amount that each observer adds to the polling interval. With ten observers, for example,
-     * each is polled every 50 ms. This keeps the total request rate constant, so that polling does
-     * not take CPU time from gossip in a large cluster.
+     * The polling interval for a single observer. It is multiplied by the number of observers, so
+     * each of ten observers is polled every 50 ms. This keeps the total request rate constant, so
+     * that polling does not take CPU time from gossip in a large cluster.
      */
     private static final Duration POLL_INTERVAL_PER_OBSERVER = Duration.ofMillis(5);
 
@@ -70,9 +70,9 @@ final class MembershipObservations {
     /**
      * Waits until every observer reports the given status for member {@code name}.
      *
-     * @param sinceNanos the {@link System#nanoTime} from which the result and the 60-second timeout
-     *     are measured
-     * @return the time until the last observer reported the status
+     * @param sinceNanos the start time, from {@link System#nanoTime}. The wait times out 60 seconds
+     *     later.
+     * @return the time from {@code sinceNanos} until the last observer reported the status
      */
     static Duration awaitStatus(
             Collection<Node> observers, String name, int status, long sinceNanos)

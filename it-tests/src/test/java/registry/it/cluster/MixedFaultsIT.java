@@ -52,7 +52,7 @@ final class MixedFaultsIT {
     private record Timing(
             Duration requestInterval, Durations faults, Duration deadline, Duration ageTolerance) {}
 
-    /** Runs a few short faults, with limits that an overloaded host can meet. */
+    /** Runs a few short faults, with time limits that even an overloaded host can meet. */
     @Test
     void invariantsHoldUnderSelectedFaults() throws Exception {
         List<Fault> faults =
@@ -68,7 +68,7 @@ final class MixedFaultsIT {
         runWithFaults(Cluster.of(3), faults, count -> count < faults.size(), timing);
     }
 
-    /** Runs every fault at least once, and enforces the 15 s deadline for discovery. */
+    /** Runs every fault at least once, and requires service discovery to converge within 15 s. */
     @Tag("soak")
     @Test
     void invariantsHoldUnderAllFaults() throws Exception {

@@ -56,9 +56,9 @@ final class Nemesis {
     private static final int LARGE_VALUE_BYTES = 400_000;
 
     /**
-     * How long killed nodes stay down before a multi-step fault continues with its next step. In
-     * this time, gossip marks them as failed, and data on servers without a quorum becomes
-     * measurably stale.
+     * How long killed nodes stay down before a multi-step fault continues with its next step. This
+     * is long enough for gossip to mark the nodes as failed. It also lets the data on servers
+     * without a quorum become measurably stale.
      */
     private static final Duration OUTAGE_DURATION = Duration.ofSeconds(11);
 
@@ -82,7 +82,8 @@ final class Nemesis {
     /**
      * The settings that determine how long faults stay active.
      *
-     * @param maxRandom the upper bound of the random time that is added to a fault's duration
+     * @param maxRandom the upper bound of the random time that is added to the duration of a fault
+     *     that does not target service discovery
      * @param discoveryFault the minimum duration of a fault that is {@linkplain
      *     Fault#targetsDiscovery designed to test service discovery}
      */
@@ -149,9 +150,9 @@ final class Nemesis {
      * all others.
      *
      * <p>If the cluster keeps its quorum, this method also measures the time until a write
-     * succeeds. It may then wait for service discovery to converge. It always does so for faults
-     * that are designed to test service discovery, and in half of the cases for other faults. Some
-     * faults therefore end before the cluster has detected them.
+     * succeeds. For a fault that tests service discovery, the method then waits for discovery to
+     * converge. For other faults, it waits in only half of the cases, so some faults end before the
+     * cluster has detected them.
      */
     private void holdFault(Fault faultType, List<Node> victims) {
         long startNanos = System.nanoTime();
@@ -479,8 +480,8 @@ final class Nemesis {
     }
 
     /**
-     * Waits until all given agents respond. Callers start the discovery deadline afterward, so that
-     * it does not include the agents' startup time.
+     * Waits until all given agents respond. Call this before starting a timeout that must not
+     * include the agents' startup time.
      */
     private static void awaitResponding(List<Node> nodes) {
         for (Node node : nodes) {
@@ -516,7 +517,7 @@ final class Nemesis {
     }
 
     /**
-     * Returns whether a stale read on the node finds the key that {@code timeToWrite} wrote last.
+     * Returns whether a stale read on the node finds the last key that {@code timeToWrite} wrote.
      * On an overloaded host, a restarted server can take a minute to catch up, because it must
      * first replay its Raft log.
      */

@@ -90,8 +90,8 @@ final class ReconciliationIT {
     }
 
     /**
-     * Verifies that acknowledged registrations survive a crash of all nodes, including those that
-     * an agent acknowledged while no server was running.
+     * Verifies that acknowledged registrations survive a crash of all nodes. This includes
+     * registrations that an agent acknowledged while no server was running.
      */
     @Test
     void acknowledgedRegistrationSurvivesCrashOfAllNodes() throws Exception {

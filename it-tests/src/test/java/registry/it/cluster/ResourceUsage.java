@@ -25,7 +25,10 @@ final class ResourceUsage {
     /** The samples of one process, each with a value for every {@link Metric}. */
     private record MonitoredProcess(long pid, Path dataDir, List<long[]> samples) {}
 
-    /** A measured resource and the absolute growth that is tolerated. */
+    /**
+     * A measured resource and the amount by which it may grow without counting as a leak. Growth of
+     * up to 10% is also tolerated.
+     */
     private enum Metric {
         MEMORY("memory (MB)", 12),
         FILES("open files", 15),

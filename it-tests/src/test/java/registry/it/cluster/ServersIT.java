@@ -83,8 +83,8 @@ final class ServersIT {
         String before = raftId(wiped);
         wiped.kill();
         wiped.wipe();
-        // This setting would allow the wiped server to bootstrap a separate cluster. It must
-        // rejoin the existing cluster instead.
+        // With bootstrap_expect=1, the wiped server could bootstrap a separate cluster. The server
+        // must rejoin the existing cluster instead.
         wiped.agent().reconfigure("bootstrap_expect", 1);
         wiped.restart();
         await().atMost(TIMEOUT).until(() -> voters(leader).equals(addresses(initialServers())));

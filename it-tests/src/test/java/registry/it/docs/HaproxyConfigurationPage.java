@@ -25,7 +25,7 @@ final class HaproxyConfigurationPage {
             This page lists every key of `/etc/registry-haproxy.yaml`. For a first configuration, see [Set up HAProxy](../guides/haproxy-setup.md).
 
             The file is YAML, or JSON if its name ends in `.json`. Relative paths are resolved against the directory of the file.
-            A duration is a string such as `500ms` or `1m30s`, up to `576h`. In the names below, `*` stands for a name that you choose, and `[]` for an element of a list.
+            A duration is a string such as `500ms` or `1m30s`, up to `576h`. In the keys below, `*` stands for a name that you choose, and `[]` stands for an element of a list.
 
             Validate the file with `registry-haproxy check`, and apply it with `systemctl reload registry-haproxy`.
             `registry-haproxy check -schema` prints a JSON Schema that editors can use for completion.

@@ -17,7 +17,7 @@ import registry.it.docs.OpenApi.Operation;
  * page, one page for each OpenAPI tag, and a page that lists the schemas.
  */
 record HttpApiPages(OpenApi api) {
-    /** Parameters that most endpoints accept. They are described once, on the index page. */
+    /** Parameters that many endpoints accept. They are described once, on the index page. */
     private static final List<String> COMMON_PARAMETERS =
             List.of(
                     "dc",
@@ -42,7 +42,7 @@ record HttpApiPages(OpenApi api) {
             String title = tag.required("x-displayName").asText();
             var page = new Markdown(title + " API", OpenApi.SOURCE).paragraph(description(tag));
             var rows = new ArrayList<List<String>>();
-            // Operations that differ only in their method share one section.
+            // Operations with the same summary share one section, which lists all of their methods.
             api.operations().stream()
                     .filter(operation -> operation.tag().equals(tag.get("name").asText()))
                     .collect(

@@ -35,7 +35,7 @@ record MetricsPage(Path repository) {
             The names of gauges also contain the host name unless [`telemetry.disable_hostname`](agent-configuration.md#telemetrydisable_hostname) is set.
 
             In the Prometheus format, a summary has the quantiles 0.5, 0.9 and 0.99 of the last 10 seconds, and the totals `_sum` and `_count`.
-            It appears after its first measurement and disappears when it has not been updated for
+            A summary appears after its first measurement. It disappears when it has not been updated for
             [`telemetry.prometheus_retention_time`](agent-configuration.md#telemetryprometheus_retention_time).
             """;
 

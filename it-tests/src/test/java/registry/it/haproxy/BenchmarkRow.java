@@ -3,8 +3,8 @@ package registry.it.haproxy;
 import java.util.Locale;
 
 /**
- * The rows of the benchmark table. Each row has a label, a unit and a target value. For comparison,
- * some rows also show the best result that other tools achieved.
+ * The rows of the benchmark table. Each row has a label, and may have a unit and a target value.
+ * For comparison, some rows also show the best result that other tools achieved.
  */
 enum BenchmarkRow {
     CHECK_OUT("check fails → removed from HAProxy, p99", "ms", "7–29", 100),

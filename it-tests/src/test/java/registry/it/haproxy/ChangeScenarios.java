@@ -109,8 +109,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
 
     /**
      * Toggles the check of one instance between critical and passing {@code hertz} times per second
-     * for the given time. Afterward, the method sets the check to critical and then to passing, and
-     * reports the longer of the times that these two changes take to reach HAProxy.
+     * for the given time. Afterward, the method measures how long one change to critical and one
+     * change to passing take to reach HAProxy. The result includes the longer delay.
      */
     FlapResult flap(int rate, int hertz, Duration time) {
         Instance victim = site.instances().get(1);

@@ -19,7 +19,7 @@ record FaultScenarios(HaproxyEnvironment site) {
      * The effect of a fault on requests.
      *
      * @param removalMillis the time from the fault until HAProxy stops sending requests to the
-     *     backend
+     *     affected instance
      */
     record Outcome(
             double removalMillis,

@@ -12,9 +12,9 @@ import java.util.stream.Stream;
 import registry.it.haproxy.ChangeScenarios.Outcome;
 
 /**
- * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. For
- * counts the table shows the worst run, and for other measurements the median. Two environment
- * variables control the benchmark:
+ * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. The
+ * result for a count is that of the worst run. For other measurements, it is the median of the
+ * runs. Two environment variables control the benchmark:
  *
  * <ul>
  *   <li>{@code BENCH_RUNS=1}: the number of runs of each measurement (default: 5)

@@ -89,9 +89,10 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Starts all components, using the given running agents, and waits until HAProxy serves all
-     * backends.
+     * Registers {@code backends} new instances, then starts {@code registry-haproxy} and HAProxy.
+     * Waits until HAProxy serves all instances.
      *
+     * @param agents the agents to use, which must already be running
      * @param token the ACL token of {@code registry-haproxy}, or an empty string for none
      */
     static HaproxyEnvironment start(
@@ -192,9 +193,10 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Writes the configuration file of {@code registry-haproxy} with the given service entries. If
-     * the text also contains a top-level {@code publish} section, the caller must already have
-     * indented the entries. A running {@code registry-haproxy} is not notified.
+     * Writes the configuration file of {@code registry-haproxy} with the given service entries.
+     * This method indents the entries, unless {@code services} also contains a top-level {@code
+     * publish} section. In that case, the caller must indent them. A running {@code
+     * registry-haproxy} is not notified.
      */
     void writeServices(String services) {
         writeConfig(
@@ -411,7 +413,10 @@ final class HaproxyEnvironment implements AutoCloseable {
         register(instance, Duration.ofSeconds(1));
     }
 
-    /** Registers an instance whose HTTP check has the given interval and the same timeout. */
+    /**
+     * Registers an instance whose HTTP check uses {@code checkInterval} as both interval and
+     * timeout.
+     */
     void register(Instance instance, Duration checkInterval) {
         String body =
                 """
@@ -499,8 +504,8 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Waits until HAProxy serves the port if {@code served} is true, or until it stops serving the
-     * port if false. Returns the milliseconds elapsed since {@code sinceNanos}.
+     * Waits until HAProxy serves the port or, if {@code served} is false, until it stops serving
+     * the port. Returns the milliseconds elapsed since {@code sinceNanos}.
      */
     double millisUntil(int port, boolean served, long sinceNanos) {
         await(() -> socket.servingPorts(WEB).contains(port) == served);

@@ -126,7 +126,10 @@ record HaproxySocket(Path worker, Path master) {
         return -1;
     }
 
-    /** Requests a reload through the master socket, without waiting for the new worker. */
+    /**
+     * Requests a reload through the master socket. The new worker may not be running yet when this
+     * method returns.
+     */
     void reload() {
         execute(master, "reload");
     }

@@ -134,8 +134,8 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
 
     /**
      * Polls the {@code status} command for up to 60 seconds, and returns the IDs that it still does
-     * not list. Polling is necessary because the report is written at the end of a reconciliation
-     * pass. HAProxy may already be serving the new valid instance before then.
+     * not list. The command can lag behind HAProxy, because it reads a report that is written only
+     * at the end of a reconciliation pass.
      */
     private List<String> unreportedIds(List<String> ids) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);

@@ -82,7 +82,7 @@ final class PatroniMember implements AutoCloseable {
         HaproxyEnvironment.kill(patroni);
     }
 
-    /** Kills Patroni and PostgreSQL, as a crash of the host does. */
+    /** Kills Patroni and PostgreSQL to simulate a host crash. */
     void kill() throws IOException {
         killPatroni();
         Path pidFile = directory.resolve("data/postmaster.pid");

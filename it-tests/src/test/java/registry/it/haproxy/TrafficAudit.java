@@ -72,7 +72,7 @@ final class TrafficAudit {
         this.drain = drain;
     }
 
-    /** Records that an instance is about to be deregistered or put into maintenance. */
+    /** Records that an instance is about to be killed, put into maintenance or deregistered. */
     void leaving(String instance) {
         leftAt.put(instance, Instant.now());
         removalDeadlines.put(instance, Instant.now().plus(REMOVAL_MARGIN));
@@ -147,7 +147,7 @@ final class TrafficAudit {
     /**
      * Returns whether the message may have failed because the test killed an instance. If the
      * message's instance is known, that instance must have been killed. Otherwise, any instance of
-     * the same service counts, provided that it was killed while the message was in flight.
+     * the same service counts, provided that it was killed after the message was sent.
      */
     private boolean wasKilled(Message message) {
         if (message.peer() != null) {

@@ -48,7 +48,7 @@ public final class AliasCheck {
                 worst.status(),
                 isReadable.test(worst)
                         ? "Aliased check \"" + worst.name() + "\" failing: " + worst.output()
-                        : "Aliased check failing. The token of this alias check has no permission to read its output.");
+                        : "Aliased check failing. Details are hidden because the alias check's token has no permission to read the failing check.");
     }
 
     private static int severity(HealthCheck check) {

@@ -139,7 +139,10 @@ public record CheckDefinition(
         return !aliasNode.isEmpty() || !aliasService.isEmpty();
     }
 
-    /** Returns whether the check runs a command, which requires {@code enable_script_checks}. */
+    /**
+     * Returns whether the check runs a command. Such a check requires {@code enable_script_checks}
+     * or {@code enable_local_script_checks}.
+     */
     @JsonIgnore
     public boolean isScript() {
         return !args.isEmpty();

@@ -47,8 +47,8 @@ public record CheckKind(
     }
 
     /**
-     * Returns the first type that matches the definition, or null if none does. A periodic type
-     * matches only if the definition has an interval.
+     * Returns the first check type in {@code kinds} that matches the definition, or null if none
+     * does. A periodic type, such as HTTP, matches only if the definition has an interval.
      */
     static @Nullable CheckKind of(CheckDefinition definition, List<CheckKind> kinds) {
         return kinds.stream()
@@ -59,8 +59,8 @@ public record CheckKind(
     }
 
     /**
-     * Returns the check type for a definition that is registered in the catalog and run by an
-     * external tool. Returns an empty string if the definition matches no type.
+     * Returns the type of an external check, which is registered directly in the catalog and is not
+     * run by an agent. Returns an empty string if the definition matches no type.
      */
     public static String typeOf(HealthCheckDefinition definition) {
         return definition.equals(HealthCheckDefinition.NONE)

@@ -28,7 +28,8 @@ public final class CheckScheduler {
 
     /**
      * The minimum jitter window. A check first runs at a random time within the jitter window. The
-     * window grows by {@link #JITTER_PER_CHECK} for each check that is waiting for its first run.
+     * window is {@link #JITTER_PER_CHECK} times the number of checks that are waiting for their
+     * first run, but no shorter than this minimum.
      */
     private static final Duration MIN_JITTER = Duration.ofMillis(100);
 

@@ -32,7 +32,7 @@ record HttpCheck(
     @Override
     public Optional<String> validate() {
         try {
-            // Spaces are valid here, because they are escaped when the request is sent.
+            // Spaces in the URL are allowed, because they are escaped when the request is sent.
             new Http1RequestEncoder(verb(), http.replace(' ', '+')).addAll(header);
             return Optional.empty();
         } catch (ProtocolException e) {

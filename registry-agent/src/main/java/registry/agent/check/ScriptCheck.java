@@ -16,9 +16,9 @@ import registry.common.os.HostEnvironment;
 
 /**
  * A check that runs a local command. Exit status 0 is passing, 1 is a warning, and anything else is
- * critical. The output is the end of the command's stdout and stderr. If {@code setsid} is
- * available, the command runs in a new session, so that its whole process group can be killed on a
- * timeout.
+ * critical. The check's output is the last part of the command's combined stdout and stderr. If
+ * {@code setsid} is available, the command runs in a new session, so that its whole process group
+ * can be killed on a timeout.
  */
 public record ScriptCheck() implements Check {
     private static final Logger log = LoggerFactory.getLogger(ScriptCheck.class);

@@ -185,8 +185,8 @@ final class TcpDialer {
         if (allowed.length == 0) {
             throw new IOException(
                     ("dial %s: %s is a link-local address or a cloud metadata address; set "
-                                    + "enable_link_local_checks to allow it for checks registered through the"
-                                    + " API")
+                                    + "enable_link_local_checks to let checks registered through the"
+                                    + " API connect to this address")
                             .formatted(network, IpAddresses.shortest(all[0])));
         }
         return allowed;

@@ -90,8 +90,8 @@ record AddressTemplate(String key, HostDefaults host) {
             if (text != null) {
                 throw templateError(
                         String.join(" ", step),
-                        "no function can follow one that returns a string, such as attr, "
-                                + "join or GetPrivateIP");
+                        "the previous function returns a string, so it must be the last "
+                                + "function in the pipeline");
             }
             if (addresses == null) {
                 addresses = source(step);
@@ -153,7 +153,8 @@ record AddressTemplate(String key, HostDefaults host) {
             case "range", "with" ->
                     throw templateError(
                             step.getFirst(),
-                            "not supported; to list several addresses, use | join \"address\" \" \"");
+                            "not supported; to list several addresses, end the pipeline with "
+                                    + "join \"address\" \" \"");
             default -> throw unknown(step.getFirst());
         };
     }

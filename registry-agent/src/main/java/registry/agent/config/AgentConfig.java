@@ -160,7 +160,10 @@ public record AgentConfig(
     public record LogFile(
             String path, long rotateBytes, Duration rotateDuration, int rotateMaxFiles) {}
 
-    /** The ACL settings. {@code downPolicy} is extend-cache, async-cache, allow or deny. */
+    /**
+     * The ACL settings. The value of {@code downPolicy} is {@code extend-cache}, {@code
+     * async-cache}, {@code allow} or {@code deny}.
+     */
     public record Acl(AclConfig server, String downPolicy, Map<AgentTokenType, String> tokens) {}
 
     /** The owner and mode of Unix sockets. An empty value keeps the system's default. */
@@ -173,7 +176,10 @@ public record AgentConfig(
         }
     }
 
-    /** The ports on which the agent listens. A value of -1 disables the listener. */
+    /**
+     * The configured ports. A value of -1 disables the DNS, HTTP or HTTPS listener. The agent never
+     * listens on {@code serfWan}, and only a server listens on {@code server}.
+     */
     public record Ports(int dns, int http, int https, int serfLan, int serfWan, int server) {}
 
     /**
@@ -200,8 +206,8 @@ public record AgentConfig(
     public record Ui(boolean enabled, boolean readOnly, String dashboard, String docsUrl) {}
 
     /**
-     * The DNS settings, as in Consul 1.9.8. Domains have no trailing dot. A key of {@code
-     * serviceTtl} is a service name, {@code prefix*} or {@code *}.
+     * The DNS settings, as in Consul 1.9.8. Domains have no trailing dot. Each key in {@code
+     * serviceTtl} is a service name, a prefix followed by {@code *}, or {@code *} alone.
      */
     public record Dns(
             List<String> addresses,
@@ -236,8 +242,8 @@ public record AgentConfig(
     /**
      * The telemetry settings.
      *
-     * @param prometheusRetention how long metrics are kept for Prometheus, or zero to disable the
-     *     Prometheus format
+     * @param prometheusRetention how long a summary stays in the Prometheus output after its last
+     *     sample, or zero to disable the Prometheus format
      * @param host the host name to include in gauge names, or an empty string to omit it
      */
     public record Telemetry(

@@ -193,7 +193,7 @@ record ConfigBinder(
         }
         if (!primary.isEmpty() && !isFederated) {
             warnings.accept(
-                    ("primary_datacenter: \"%s\" has no effect without retry_join_wan: this "
+                    ("primary_datacenter: \"%s\" has no effect without retry_join_wan, so this "
                                     + "datacenter will not replicate ACLs")
                             .formatted(primary));
             return "";
@@ -272,7 +272,7 @@ record ConfigBinder(
         String mode = sockets.getString("mode");
         throwIf(
                 !mode.matches("[0-7]{0,4}"),
-                "unix_sockets.mode: \"%s\", expected octal digits as in \"0660\"",
+                "unix_sockets.mode: \"%s\" is not an octal file mode such as \"0660\"",
                 mode);
         return new AgentConfig.UnixSockets(
                 sockets.getString("user"), sockets.getString("group"), mode);
@@ -301,7 +301,12 @@ record ConfigBinder(
     }
 
     private static void requireDifferentPorts(String one, int port, String other, int otherPort) {
-        throwIf(port > 0 && port == otherPort, "%s and %s are both %d", one, other, port);
+        throwIf(
+                port > 0 && port == otherPort,
+                "%s and %s are both %d; they must use different ports",
+                one,
+                other,
+                port);
     }
 
     private Keyring.Config keyring() {

@@ -46,8 +46,7 @@ public final class ConfigLoader {
     private final List<WatchDefinition> watches = new ArrayList<>();
 
     /**
-     * The report that collects all errors. If it is null, the loader throws the first error
-     * instead.
+     * The report that collects all errors, or null if the loader should throw the first error.
      */
     private @Nullable Report report;
 
@@ -82,8 +81,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Returns the services that the files define. The other settings in the files are not used, but
-     * their keys and value types must be valid, as must any check and watch definitions.
+     * Returns the services that the files define. All other settings are validated but not used.
+     * Validation covers keys, value types, and check and watch definitions.
      */
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
@@ -255,7 +254,7 @@ public final class ConfigLoader {
         if (finding.isActive() && setting.effect() == Effect.REJECTED) {
             reportError(
                     new ConfigException(
-                            "failed to parse %s: %s: %s; remove the setting to start without it"
+                            "failed to parse %s: %s: %s; remove this setting to start the agent"
                                     .formatted(
                                             finding.source(), finding.path(), setting.reason())));
         } else if (report != null && setting.effect() != Effect.IGNORED) {

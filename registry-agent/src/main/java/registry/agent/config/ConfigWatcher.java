@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The file watcher for {@code auto_reload_config}. It polls the configuration files once per
- * second. After a change, it waits until the files have been stable for one interval before it
- * reports the change (debounce). Polling is used because inotify misses changes on network file
- * systems, and changes behind symbolic links such as those of a Kubernetes ConfigMap.
+ * second. A change is reported after the files have been stable for one second. The watcher does
+ * not use inotify, which misses changes on network file systems and behind symbolic links, such as
+ * those of a Kubernetes ConfigMap.
  */
 public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);

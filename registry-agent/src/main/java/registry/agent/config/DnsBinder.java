@@ -128,7 +128,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
     private static Duration ttl(String key, Duration value) {
         throwIf(
                 value.isNegative() || value.toSeconds() > Integer.MAX_VALUE,
-                "%s: %s, expected between 0s and %ds",
+                "%s: %s is out of range, expected a duration between 0s and %ds",
                 key,
                 GoDuration.format(value),
                 Integer.MAX_VALUE);

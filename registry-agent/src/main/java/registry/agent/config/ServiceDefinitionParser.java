@@ -31,8 +31,8 @@ public final class ServiceDefinitionParser {
         Weights weights = body.optional("Weights", Weights.class);
         ServiceDefinition service = body.record(ServiceDefinition.class);
         // Ignore the extra fields that some clients written for Consul 1.6 and earlier send.
-        // Service and Datacenter also appear when a client registers a service again with the
-        // output of /v1/agent/services.
+        // The fields "Service" and "Datacenter" also appear when a client reuses the output of
+        // /v1/agent/services to register a service.
         body.ignore("ServiceWeights", "Service", "Datacenter");
         var checks = new ArrayList<>(service.checks());
         if (check != null && !check.equals(NO_CHECK)) {

@@ -186,8 +186,8 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Returns the definitions that are given either as a single object under {@code singular} or as
-     * a list under {@code plural}. The map keys are their paths in the configuration, such as
+     * Returns the definition under the key {@code singular}, if any, followed by those in the list
+     * under {@code plural}. Each map key is the path of a definition in the configuration, such as
      * {@code services[0]}.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {

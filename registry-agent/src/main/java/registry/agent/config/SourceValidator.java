@@ -34,9 +34,9 @@ final class SourceValidator {
     /**
      * An occurrence of a key in a configuration source.
      *
-     * @param isActive whether the value requests behavior other than the default. It is false if
-     *     the value is the default, is empty or turns the feature off. It is also false if the
-     *     key's section has {@code enabled = false}.
+     * @param isActive whether the value requests behavior other than the default. It is false for
+     *     the default value, an empty value, and a number that is not positive. It is also false if
+     *     the key's section has {@code enabled = false}.
      */
     record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 

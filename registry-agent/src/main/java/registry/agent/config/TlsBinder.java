@@ -77,8 +77,9 @@ record TlsBinder(Settings settings) {
                         || settings.section("tls").section(HTTPS).getBoolean("verify_incoming");
         throwIf(
                 addresses.isEmpty() && verifyRequested,
-                "verify_incoming_https is set, but HTTPS is disabled: set ports.https, "
-                        + "and set ports.http to -1 when all clients use HTTPS");
+                "verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is "
+                        + "disabled: set ports.https. Once all clients use HTTPS, set "
+                        + "ports.http to -1");
         throwIf(
                 !addresses.isEmpty() && https.verifyIncoming() && https.files().ca() == null,
                 "verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file");

@@ -15,7 +15,7 @@ sealed interface ValueType {
         /** The port of a service, or 0 if it has none. */
         SERVICE_PORT("a port from 0 to 65535"),
         TEXTS("a list of strings"),
-        TEXT_MAP("an object of strings"),
+        TEXT_MAP("an object whose values are strings"),
         /** A map from names to lists of strings, such as HTTP headers. */
         TEXTS_MAP("an object whose values are lists of strings"),
         /**

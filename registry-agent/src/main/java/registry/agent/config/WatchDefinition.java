@@ -11,7 +11,7 @@ import java.util.Set;
 
 /**
  * An entry of {@code watches} in a configuration file, with its parameters as they were written.
- * The validation messages are those of {@code consul watch}.
+ * Most validation messages are the same as in Consul.
  */
 public record WatchDefinition(String type, ObjectNode parameters) {
     private static final Set<String> COMMON =

@@ -56,9 +56,9 @@ public final class ConsulMigration {
     }
 
     /**
-     * Creates the marker file if this is the first start in a directory that contains Consul data.
-     * The returned migration imports data only if the marker file exists. Must be called before the
-     * database is created in the directory.
+     * Creates the marker file {@code consul-import} if this is the agent's first start in a
+     * directory that contains Consul data. The returned migration imports data only if the marker
+     * file exists. Call this method before the database is created in the directory.
      */
     public static ConsulMigration begin(Path dataDir) throws IOException {
         Path markerFile = dataDir.resolve("consul-import");
@@ -135,8 +135,8 @@ public final class ConsulMigration {
             List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> skipped) {}
 
     /**
-     * Parses the registrations in Consul's files. Skips registrations that cannot be parsed, and
-     * script checks unless they are enabled.
+     * Parses the registrations in Consul's files. Registrations that cannot be parsed are skipped.
+     * Script checks are also skipped unless {@code scriptsEnabled} is true.
      *
      * @param scriptsEnabled whether script checks may be registered through the API
      */
@@ -198,7 +198,7 @@ public final class ConsulMigration {
             }
         } catch (IOException e) {
             throw new IOException(
-                    ("failed to import Consul state from \"%s\": %s; to start without it, "
+                    ("failed to import Consul state from \"%s\": %s; to start without that state, "
                                     + "move %s out of the data directory")
                             .formatted(dataDir, DurableFiles.explain(e), dataDir.resolve("raft")),
                     e);
@@ -240,7 +240,7 @@ public final class ConsulMigration {
                 if (System.nanoTime() > deadlineNanos) {
                     throw new IOException(
                             ("failed to import Consul state from \"%s\": no leader was elected within %s; "
-                                            + "restart the agent to try again, or move %s out of the data directory to start without the state")
+                                            + "restart the agent to try again, or move %s out of the data directory to start without Consul's cluster state")
                                     .formatted(
                                             dataDir,
                                             GoDuration.format(timeout),

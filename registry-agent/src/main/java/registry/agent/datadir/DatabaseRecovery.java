@@ -90,8 +90,8 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Returns whether this is the cluster's only server. Uses the backed-up peer addresses if they
-     * exist, and otherwise the configuration.
+     * Returns whether this is the cluster's only server. The result is based on the backup of the
+     * peer addresses. If there is no such backup, it is based on the agent's configuration.
      */
     private boolean isOnlyServer() {
         boolean isConfiguredAsOnlyServer =

@@ -169,8 +169,8 @@ record AuthoritativeAnswers(
     }
 
     /**
-     * Returns whether a service name that matches no instances may be the parent of a name that
-     * does. The response for such a name must be NODATA instead of NXDOMAIN.
+     * Returns whether a DNS name that matches no instances may be the parent of a name that has
+     * instances. The response for such a name must be NODATA instead of NXDOMAIN.
      *
      * <p>There are two cases. {@code _tcp.service} is the parent of the RFC 2782 name {@code
      * _web._tcp.service}. If an instance has the tag {@code a.b}, then {@code b.web.service} is the

@@ -106,7 +106,7 @@ final class DnsCatalogCache {
         this.isRemote = isRemote;
     }
 
-    /** Returns whether a remote datacenter with this name is known. */
+    /** Returns whether the name is a known remote datacenter or the failover name {@code any}. */
     boolean isDatacenter(String name) {
         return FailoverServerClient.isKnown(serverClient, name);
     }
@@ -312,8 +312,9 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Returns the cached value if the index is unchanged, and otherwise parses the response and
-     * caches the value. The cast is safe because each route has one value type.
+     * Returns the cached value if its index matches the response's index. Otherwise parses the
+     * response, and caches the value unless it is empty. The cast is safe because each route has
+     * one value type.
      */
     @SuppressWarnings("unchecked")
     private <T extends @Nullable Object> T getOrParse(

@@ -17,7 +17,7 @@ import registry.api.Weights;
  * A service instance with its DNS data precomputed.
  *
  * @param tags the service tags in lowercase
- * @param targetName the target of its SRV records
+ * @param targetName the target name in the instance's SRV records
  * @param extras the additional records for an SRV answer: the target's address and the node's
  *     metadata
  */
@@ -34,8 +34,8 @@ record DnsInstance(
      * Converts a service entry, or returns null if its address is neither an IP address nor a valid
      * DNS name.
      *
-     * @param zone the name suffix, in the form {@code DATACENTER.DOMAIN}. If the entry's node has a
-     *     datacenter, that datacenter replaces the first label.
+     * @param zone the name suffix, in the form {@code DATACENTER.DOMAIN}. If the entry's node
+     *     specifies a datacenter, that name replaces {@code DATACENTER}.
      */
     static @Nullable DnsInstance of(ServiceEntry entry, String zone, long ttl, boolean metaTxt) {
         boolean passing =

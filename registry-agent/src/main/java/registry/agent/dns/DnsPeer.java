@@ -10,8 +10,8 @@ import java.net.InetAddress;
  */
 record DnsPeer(InetAddress address, InetAddress local) {
     /**
-     * Returns whether the client is on this host or in a private network. Trusting the source
-     * address is safe even though it may be spoofed: a response to a private address cannot reach a
+     * Returns whether the client is on this host or in a private network. The source address may be
+     * spoofed, but it is still safe to rely on. A response to a private address cannot reach a
      * victim on a public network.
      */
     boolean isPrivate() {

@@ -126,8 +126,8 @@ final class DnsQueryHandler {
 
     /**
      * Parses a query, or throws if its header declares too many records. A legitimate query has
-     * only a few records, whereas a crafted query with thousands of names and long chains of
-     * compression pointers would take a second to parse.
+     * only a few records. A crafted query with thousands of names and long chains of compression
+     * pointers would take a second to parse.
      */
     private static Message parse(byte[] packet) throws IOException {
         var header = new Header(packet);

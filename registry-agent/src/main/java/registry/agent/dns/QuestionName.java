@@ -32,7 +32,7 @@ sealed interface QuestionName {
      */
     record Parent() implements QuestionName {}
 
-    /** A name that cannot exist. */
+    /** A name that cannot exist, for example because it has an unsupported keyword. */
     record Nonexistent() implements QuestionName {}
 
     Parent PARENT = new Parent();
@@ -83,9 +83,9 @@ sealed interface QuestionName {
     }
 
     /**
-     * Parses a name that contains none of the {@code KEYWORDS}. The valid names of this kind are
-     * the domain itself, a datacenter, the short SRV form {@code _service._tag}, and its parent
-     * {@code _tag}.
+     * Parses a name that contains none of the {@code KEYWORDS}. Such a name is valid if it is the
+     * domain itself, the short SRV form {@code _service._tag}, or that form's parent {@code _tag}.
+     * Each of these may also specify a datacenter.
      */
     private static QuestionName parseWithoutKeyword(
             List<String> labels, int type, String datacenter) {

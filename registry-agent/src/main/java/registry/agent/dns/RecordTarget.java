@@ -50,7 +50,7 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
         return host == null ? null : new RecordTarget(null, null, host);
     }
 
-    /** Returns the address for a query type, or null if there is none. */
+    /** Returns the IP address that answers a query of this DNS type, or null if there is none. */
     byte @Nullable [] ip(int type) {
         boolean v4 = ip != null && ip.length == IPV4_BYTES;
         return switch (type) {
@@ -63,8 +63,8 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
 
     /**
      * Returns a CNAME record if this target is a host name, and otherwise an A or AAAA record.
-     * Returns null if the target has no IP address that matches the query type. As in Consul, a TXT
-     * query also matches the address.
+     * Returns null if the target has neither a host name nor an IP address that matches the query
+     * type. As in Consul, a TXT query also gets an address record.
      */
     @Nullable Record record(Name name, int type, long ttl) {
         if (ip == null) {

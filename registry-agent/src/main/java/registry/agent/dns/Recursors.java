@@ -129,7 +129,8 @@ final class Recursors {
     }
 
     /**
-     * Queries one recursor after another until one returns a usable response.
+     * Queries the recursors in turn and returns the first usable response, or null if there is
+     * none.
      *
      * @param answer a future that completes when the response is no longer needed
      */

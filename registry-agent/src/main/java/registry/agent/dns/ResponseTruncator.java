@@ -21,7 +21,7 @@ import registry.agent.config.AgentConfig;
 
 /**
  * The size limits for one DNS response, and the encoder that truncates the response to fit them.
- * The TC flag in a truncated response makes the client retry over TCP.
+ * A truncated response may have the TC flag, which makes the client retry over TCP.
  *
  * @param maxBytes the maximum size of the message
  * @param maxAnswers the maximum number of records in the answer section
@@ -45,8 +45,8 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     private static final int MAX_PUBLIC_UDP_BYTES = 1232;
 
     /**
-     * The maximum ratio of response size to query size for clients on public networks. This limit
-     * mitigates DNS amplification attacks.
+     * The maximum ratio of response size to query size for UDP clients on public networks. This
+     * limit mitigates DNS amplification attacks.
      */
     private static final int MAX_AMPLIFICATION = 10;
 

@@ -29,7 +29,8 @@ final class Displacements {
      *
      * <p>An incarnation is a timestamp, and a member discards any record whose incarnation is too
      * far ahead of the member's clock. A member cannot refute a record that it has discarded.
-     * {@code hold} therefore validates the incarnation against the local time minus this skew.
+     * {@link #hold} therefore subtracts this skew from the local time when it validates an
+     * incarnation.
      */
     private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
 
@@ -43,7 +44,8 @@ final class Displacements {
     }
 
     /**
-     * Holds a record back, so that the live member {@code holder} has time to refute it.
+     * Delays a record that would displace the live member {@code holder}, so that the member has
+     * time to refute it.
      *
      * @return false if the record was dropped instead. This happens if another record is already
      *     held for that member. It also happens if the record's incarnation is so high that the

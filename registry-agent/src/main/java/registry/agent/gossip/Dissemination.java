@@ -48,10 +48,9 @@ class Dissemination {
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The minimum delay after this node has sent records in a table comparison before it responds
-     * to a new comparison with its full table. The value is multiplied by the number of members.
-     * For example, a node with 100 members in its table sends the table at most once every five
-     * seconds.
+     * The rate limit for sending the full member table. After this node sends records in a table
+     * comparison, it ignores new comparisons for this time multiplied by the number of members.
+     * With 100 members, that is five seconds.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -203,8 +202,8 @@ class Dissemination {
      * Queues an update for the next {@link #flush}.
      *
      * @param from the process that sent the update, or null if it originates from this node
-     * @param canWait whether the update may be delayed for batching; false for failures and
-     *     refutations
+     * @param canWait whether the update may be delayed for batching. This is true only for an
+     *     update that reports another member as alive and is not a refutation.
      */
     void enqueue(MemberRecord update, @Nullable UUID from, boolean canWait) {
         pendingUpdates.put(update.name(), update);
@@ -245,8 +244,8 @@ class Dissemination {
     // Table comparisons (anti-entropy)
 
     /**
-     * Compares tables with a random neighbor if a comparison is due. Skips the comparison while
-     * this node's table is still changing.
+     * Compares this node's member table with that of a random neighbor if a comparison is due.
+     * Skips the comparison while this node's table is still changing.
      */
     void tick() {
         long now = clock.now();

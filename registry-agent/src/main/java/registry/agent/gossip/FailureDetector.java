@@ -70,8 +70,9 @@ class FailureDetector {
     private static final long RESTART_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * The failure timeout for a process that another member has already probed and reported. It is
-     * long enough for a heartbeat or a refutation to arrive.
+     * The failure timeout for a process that another member has reported as failed and that this
+     * node has never heard from. The timeout is long enough for a heartbeat or a refutation to
+     * arrive.
      */
     static final long REPORTED_FAILURE_TIMEOUT_MILLIS = HEARTBEAT_INTERVAL_MILLIS + 100;
 
@@ -200,8 +201,8 @@ class FailureDetector {
     }
 
     /**
-     * Stops probing a suspect because a newer record of it has been stored. Does nothing if the
-     * suspect is a neighbor, because only a message from the neighbor itself clears that suspicion.
+     * Stops probing a suspected process. Called when a newer member record for the process has been
+     * stored. Does nothing for a neighbor, which stays suspected until it sends a message itself.
      */
     void endSuspicion(UUID process) {
         peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
@@ -257,9 +258,8 @@ class FailureDetector {
     }
 
     /**
-     * Emits a {@code HeartbeatsMissing} action when the neighbor to report changes. The action
-     * names a neighbor whose heartbeats are missing, preferably a server. Its neighbor is null if
-     * no heartbeats are missing.
+     * Selects a neighbor whose heartbeats are missing, preferably a server, or null if there is
+     * none. Emits a {@code HeartbeatsMissing} action if the selection has changed.
      */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =
@@ -285,8 +285,8 @@ class FailureDetector {
                     now - peer.aliveAt);
             peer.isProbed = true;
             peer.nextProbe = now;
-            // Probing normally starts with round 0, which sends only a TCP ping. A process that is
-            // suspected only because it is silent starts with round 1, which sends a UDP ping.
+            // After a lost connection or a failure report, start with round 0, which sends only a
+            // TCP ping. If the peer has merely been silent, start with round 1, a UDP ping.
             peer.probeRound = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
         }
         if (now < peer.nextProbe) {
@@ -316,9 +316,10 @@ class FailureDetector {
     }
 
     /**
-     * Selects the members that will ping a suspect on behalf of this node. They are chosen from the
-     * suspect's other neighbors. If this node is not one of the suspect's neighbors, it selects at
-     * most two, because several nodes are already probing the suspect.
+     * Selects the members that will ping a suspect on behalf of this node. The members are chosen
+     * from the suspect's neighbors, excluding this node. If this node is not a neighbor of the
+     * suspect, at most two members are selected, because several nodes are already probing the
+     * suspect.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
         return node.sample(
@@ -327,10 +328,7 @@ class FailureDetector {
                 prober -> !prober.process().equals(node.id()));
     }
 
-    /**
-     * Returns whether a process has exceeded its failure timeout or is known to have exited
-     * permanently.
-     */
+    /** Returns whether a process has been silent for too long or is known to have exited. */
     private boolean hasFailed(ProbeTarget peer) {
         long now = clock.now();
         return peer.hasExited
@@ -339,8 +337,8 @@ class FailureDetector {
     }
 
     /**
-     * Returns whether the host of a process has recently refused a connection, which means that the
-     * host is up and the agent is not.
+     * Returns whether a connection to the peer was recently refused. A refused connection means
+     * that the peer's host is up but its agent is not running.
      */
     boolean isRefused(ProbeTarget peer) {
         return clock.now() - peer.refusedAt < SUSPECT_TIMEOUT_MILLIS;
@@ -383,8 +381,9 @@ class FailureDetector {
     }
 
     /**
-     * Records a response to a ping and checks whether UDP is blocked. A stateful firewall may let
-     * responses through while it drops heartbeats, so only heartbeats prove that UDP works.
+     * Handles a response to a ping. If a neighbor keeps responding to pings but its heartbeats do
+     * not arrive, UDP is considered blocked. A stateful firewall may let responses through while it
+     * drops heartbeats, so only heartbeats prove that UDP works.
      */
     void onAck(UUID process) {
         ProbeTarget peer = peers.get(process);

@@ -63,9 +63,9 @@ public final class GossipMembership implements Membership {
     private static final long LEAVE_TIMEOUT_MILLIS = 5_000;
 
     /**
-     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. The
-     * first retry comes quickly because, when agents start together, the first attempt often fails
-     * only because the other agent is not listening yet.
+     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. A
+     * short delay helps agents that start together. Their first attempt often fails because the
+     * other agent is not listening yet.
      */
     private static final long INITIAL_JOIN_BACKOFF_MILLIS = 1_000;
 
@@ -225,8 +225,8 @@ public final class GossipMembership implements Membership {
 
     /**
      * Runs {@link #open} on a background thread, so that the agent's startup can continue. Finding
-     * other members can take seconds when all agents start together. A server may use this method
-     * only if its Raft peers are stored on disk or if it is the only server.
+     * other members can take seconds when all agents start together. A server that has seed
+     * addresses but no stored Raft peers must call {@link #open} instead.
      *
      * @throws IOException if the TCP port cannot be bound. The port is checked before this method
      *     returns, so that startup fails before any cluster state is written.
@@ -295,7 +295,7 @@ public final class GossipMembership implements Membership {
     }
 
     private void connect() throws IOException {
-        // The incarnation must be durable before other members learn it.
+        // Save this node's incarnation number to disk before other members can learn it.
         CompletableFuture<Void> incarnationSaved = CompletableFuture.runAsync(seeds::write);
         try {
             var channel = new GossipChannel(config, id, sockets, protocol);
@@ -307,8 +307,8 @@ public final class GossipMembership implements Membership {
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
-            // Check whether the port caused the failure, to report a precise error. Close the
-            // channel first, because the channel may have bound the port itself.
+            // Check whether the gossip port is unavailable, so that the error can name that cause.
+            // Close the channel first, because the channel may have bound the port itself.
             close();
             checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);
@@ -371,8 +371,8 @@ public final class GossipMembership implements Membership {
             config.keyring().confirm();
         } catch (IOException e) {
             log.warn(
-                    "failed to delete the keyring's .provisional file; while that file exists, a "
-                            + "restart replaces the saved gossip key with the encrypt setting: "
+                    "failed to delete the keyring's .provisional file; if you change encrypt "
+                            + "while that file exists, a restart replaces the saved gossip key: "
                             + "error=\"{}\"",
                     DurableFiles.explain(e));
         }
@@ -393,7 +393,10 @@ public final class GossipMembership implements Membership {
         });
     }
 
-    /** Returns the node at a join address, or null if none is known there. */
+    /**
+     * Returns the live member at a join address, or else the node that responded to a join request
+     * at that address. Returns null if there is neither.
+     */
     private @Nullable MemberRecord nodeAt(String joinAddress) {
         return table.all().stream()
                 .filter(member ->
@@ -420,8 +423,7 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Counts the successful joins. A join counts as successful unless a node of another datacenter
-     * has responded at the address.
+     * Counts the joined addresses, excluding those where a node of another datacenter responded.
      *
      * @return the number of successful joins, which is at least one
      * @throws ApiException with Consul's message if all addresses belong to other datacenters
@@ -570,8 +572,8 @@ public final class GossipMembership implements Membership {
             return ProbeResult.NOT_FOUND;
         }
         IdentityProbe.Identity expected = identityInThisCluster(target.id());
-        // Another member may have forged the port in the member record. If that port differs from
-        // this node's gossip port, probe the target on this node's port number first.
+        // Another member may have forged the port in the member record. Therefore, first probe the
+        // target on the gossip port that this node uses itself.
         if (port != config.port()
                 && IdentityProbe.send(
                                 new InetSocketAddress(host, config.port()),

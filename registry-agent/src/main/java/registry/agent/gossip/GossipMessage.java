@@ -10,8 +10,8 @@ import registry.api.json.Json;
  * A message between members, sent as JSON over TCP.
  *
  * <p>To request the receiver's full member table, a node sets {@code ask} and puts its own record
- * in {@code self}. If the request does not contain the sender's record, the receiver does not send
- * the table and responds only with its own record.
+ * in {@code self}. If {@code self} is missing from the request, the response contains only the
+ * receiver's record instead of the table.
  *
  * @param self the record of the member that created the message, or null if the record is omitted
  * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
@@ -170,9 +170,9 @@ record GossipMessage(
     }
 
     /**
-     * Returns the copy of this broadcast that is forwarded to other members. The copy contains only
-     * the user event or keyring message, and the record and uptime of the member that created the
-     * broadcast.
+     * Returns the copy of this broadcast that is forwarded to other members. The copy keeps the
+     * user event or keyring message. It also keeps the record and uptime of the member that created
+     * the broadcast. Everything else is dropped.
      */
     GossipMessage forForwarding() {
         return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);

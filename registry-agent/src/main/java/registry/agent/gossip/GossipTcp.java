@@ -74,9 +74,8 @@ final class GossipTcp extends TCP {
         setPortRange(0);
         setExternalAddr(config.advertiseAddress());
         setBundlerType("no-bundler"); // Sending never blocks, so no sender thread is needed.
-        setMessageProcessingPolicy(
-                "direct"); // Handle messages on the reader thread, because handling only decodes
-        // and queues them.
+        // Handle messages on the reader thread, because the handler only decodes and queues them.
+        setMessageProcessingPolicy("direct");
         logDetails(false);
         setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
         setBufferedInputStreamSize(0); // The gossip sockets have their own input buffers.
@@ -150,7 +149,7 @@ final class GossipTcp extends TCP {
             srv.getConnection(to);
             if (!srv.running()) {
                 // The transport was stopped while connecting, so close the new connection. If it
-                // stayed open, the peer would reject later connections from this address.
+                // stayed open, the peer would reject later connections from this node's address.
                 disconnect(to);
             }
             return srv.running();

@@ -7,8 +7,8 @@ package registry.agent.gossip;
  */
 class LocalClock {
     /**
-     * The maximum time by which a protocol step may start late before this process is considered to
-     * have stalled.
+     * The stall threshold. If a protocol step starts late by more than this time, this process is
+     * considered to have stalled.
      */
     private static final long STALL_THRESHOLD_MILLIS = 20;
 

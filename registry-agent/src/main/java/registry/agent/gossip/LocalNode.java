@@ -25,8 +25,8 @@ final class LocalNode {
     final RandomGenerator random;
 
     /**
-     * The most recently seen process that has this node's name or ID and a longer uptime, or null.
-     * Any thread may read this field.
+     * The most recently seen process that uses this node's name or ID and has been running longer
+     * than this node. It is null if no such process has been seen. Any thread may read this field.
      */
     volatile @Nullable MemberRecord olderRival;
 
@@ -118,10 +118,10 @@ final class LocalNode {
      * Prepares to refute a received record about this node, raising the local incarnation if
      * necessary. Does nothing if this node is leaving or if the received record is outdated.
      *
-     * <p>A record is about this node if it has this node's process ID, name or node ID. It may be a
-     * failure report, a forgery, or the record of another process. A new version is enough to
-     * override a failure report. In the other cases, the local incarnation must exceed the received
-     * one.
+     * <p>A record is about this node if it has this node's process ID, name or node ID. Such a
+     * record may be a failure report, a forgery, or the record of another process. To override a
+     * failure report, this node only has to announce a new version of its record. To override the
+     * other two, it must also raise its incarnation above the received one.
      *
      * @return whether this node must announce a new version of its record
      */

@@ -193,8 +193,9 @@ record MemberRecord(
     }
 
     /**
-     * Returns whether this record describes a restart of the agent in {@code earlier}: a different
-     * process with a higher incarnation, the same address, and the same name or node ID.
+     * Returns whether this record belongs to the same agent as {@code earlier}, after a restart.
+     * Such a record has a different process ID and a higher incarnation. It has the same address
+     * and port, and either the same name or the same node ID.
      */
     boolean replaces(MemberRecord earlier) {
         return conflictsWith(earlier)

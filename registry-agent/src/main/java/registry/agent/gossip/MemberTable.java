@@ -155,7 +155,9 @@ final class MemberTable {
                     || !update.isLive() && EVICTION_ORDER.compare(departed.first(), update) >= 0) {
                 return false;
             }
-            log.debug("evicting departed member from full table: node={}", departed.first().name());
+            log.debug(
+                    "member table is full, evicting a member that failed or left: node={}",
+                    departed.first().name());
             drop(departed.first());
         }
         return true;
@@ -165,9 +167,9 @@ final class MemberTable {
      * Returns the live member that {@code update} would displace, if any.
      *
      * <p>An update displaces a member if it has the member's name or node ID, but differs in a
-     * field that never changes while a process runs, such as the process ID or the address. There
-     * are two exceptions: an update with a lower incarnation, and a live record of the same node
-     * that has restarted at the same address.
+     * field that never changes while a process runs, such as the process ID or the address. An
+     * update with a lower incarnation displaces no member. Neither does a live record of the same
+     * node after a restart at the same address.
      */
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")

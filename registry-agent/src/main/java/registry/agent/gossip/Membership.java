@@ -23,8 +23,8 @@ public interface Membership extends MembershipView, AutoCloseable {
     int join(List<String> addresses);
 
     /**
-     * Leaves the cluster gracefully. Blocks until this node's neighbors have acknowledged the
-     * departure, for at most five seconds.
+     * Leaves the cluster gracefully. Waits up to five seconds for this node's gossip neighbors to
+     * acknowledge the departure.
      */
     void leave();
 
@@ -39,8 +39,9 @@ public interface Membership extends MembershipView, AutoCloseable {
 
     /**
      * Registers a listener that is called once, with the reason, if this node must stop. This
-     * happens when another live member has this node's name or ID, or when this node fails to join
-     * the cluster within {@code retry_max} times {@code retry_interval}.
+     * happens if this node fails to join the cluster within {@code retry_max} times {@code
+     * retry_interval}. It also happens if an older live member has this node's name or ID, unless
+     * the cluster has already accepted this node.
      */
     void onFatal(Consumer<String> listener);
 

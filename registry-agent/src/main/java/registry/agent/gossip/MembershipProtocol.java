@@ -33,9 +33,10 @@ import registry.rpc.membership.MembershipView.State;
  * </pre>
  *
  * <ol>
- *   <li><b>Join.</b> The node contacts its seeds, obtains the member table, and checks its name.
- *       Other members do not store its record until {@link ProtocolEvent.Started}. An agent that
- *       fails during startup therefore does not reset the failure timer of its previous process.
+ *   <li><b>Join.</b> The node contacts its seeds, obtains the member table, and checks that its own
+ *       name is not taken. Other members do not store its record until {@link
+ *       ProtocolEvent.Started}. An agent that fails during startup therefore does not reset the
+ *       failure timer of its previous process.
  *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
  *       gossips the update. The member's neighbors also notify the servers directly.
  *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the
@@ -95,10 +96,13 @@ class MembershipProtocol {
 
     private long nextSeed = ProbeTarget.NEVER;
 
-    /** The process that was most recently reported to have this node's name or ID. */
+    /** The last member that was reported to use this node's name or ID, or null if none was. */
     private @Nullable MemberRecord conflictingMember;
 
-    /** Whether this node has started and no server has acknowledged its record yet. */
+    /**
+     * Whether this node is waiting for a server to acknowledge its startup announcement. The node
+     * does not wait if it knew no live server at startup.
+     */
     private boolean awaitsServerAck;
 
     /** Whether the member table has changed during the current call of {@code step}. */
@@ -118,7 +122,7 @@ class MembershipProtocol {
     /** The neighbors that have not yet acknowledged that this node is leaving. */
     private final Set<UUID> pendingLeaveAcks = new HashSet<>();
 
-    /** The time at which each recently joined process was sent the full table. */
+    /** The time at which this node sent the full table to each recent recipient, by process ID. */
     private final Map<UUID, Long> tableSentAt = new HashMap<>();
 
     /**
@@ -181,9 +185,9 @@ class MembershipProtocol {
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
-            // Compare tables with each new neighbor. The comparison also opens a TCP connection to
-            // the neighbor. If the neighbor later exits, the closed connection alerts this node
-            // immediately.
+            // Compare member tables with each new neighbor. The comparison also opens a TCP
+            // connection to the neighbor. If the neighbor later exits, the closed connection alerts
+            // this node immediately.
             detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
@@ -262,9 +266,9 @@ class MembershipProtocol {
 
     /**
      * Contacts the next seed, skipping addresses at which a live member is known. This node
-     * requests the seed's full table only if it knows no other live member. Otherwise it only
-     * compares digests. Without this rule, an overloaded server that all nodes consider failed
-     * would have to send its full table to each of them.
+     * requests the seed's full table only if it knows no other live member. Otherwise the two nodes
+     * compare digests of their tables. Without this rule, an overloaded server would have to send
+     * its full table to every node that considers it failed.
      */
     private void contactNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
@@ -379,7 +383,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether a datagram is addressed to this process. Any other datagram may be a replay.
+     * Returns whether a datagram is addressed to this process. A datagram with a different receiver
+     * may have been replayed.
      */
     private boolean isForThisProcess(Datagram datagram) {
         return datagram.receiver().equals(node.id());
@@ -412,9 +417,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles a sign of life from a process, and stops suspecting the process. If the table lists
-     * the process as failed or left, this node sends that record to the process, so that the
-     * process can refute it.
+     * Handles evidence that an agent process is alive, and clears any suspicion of that process. If
+     * the member table lists the process as failed or left, this node sends the record to the
+     * process, which can then refute it.
      */
     private void onAlive(UUID process) {
         Suspicion cleared = suspicions.remove(process);
@@ -439,8 +444,8 @@ class MembershipProtocol {
                 || self != null && !self.isWellFormed(clock.wall())) {
             return;
         }
-        // In a forwarded broadcast, the self record belongs to the originator and not to the
-        // sender.
+        // In a forwarded broadcast, message.self() describes the member that created the broadcast,
+        // not the member that forwarded it.
         MemberRecord senderRecord = self != null && self.process().equals(from) ? self : null;
         if (senderRecord != null && message.envelope() != null) {
             onEnvelope(senderRecord, message.envelope());
@@ -504,10 +509,11 @@ class MembershipProtocol {
     }
 
     /**
-     * Stores the sender's own record from a received message and, if the sender requested it,
-     * responds with the full member table. The record is not stored while the sender is still
-     * starting. If another live process has the sender's name or node ID, the record is not stored
-     * and the table is not sent, unless the sender is a restart of that process.
+     * Handles the sender's own record in a received message. Stores the record unless the sender is
+     * still starting, and responds with the full member table if the sender requested it.
+     *
+     * <p>Both steps are skipped if another live process has the sender's name or node ID. A
+     * sender's own earlier process, from before a restart, does not count as a conflict.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -517,10 +523,10 @@ class MembershipProtocol {
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
                 // Another live process (the holder) already has the sender's name or node ID, so
-                // send the holder's record to the sender. If the sender is at a different address,
-                // it contacts the holder to resolve the conflict. If it is at the same address, it
-                // has usually exited and this message was delayed. If it is still running, it
-                // refutes the record.
+                // send the holder's record to the sender. A sender at a different address then
+                // contacts the holder to resolve the conflict. A sender at the holder's address has
+                // usually exited, and this message was delayed. If such a sender is still running,
+                // it refutes the holder's record.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -549,10 +555,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether the stored live record of a process contradicts the record that the process
-     * itself has sent. This is the case if the two records differ and the sent record does not
-     * supersede the stored one. The caller then sends the stored record to the process, so that the
-     * process can refute it.
+     * Returns whether the record that a process has sent about itself conflicts with its stored
+     * record. They conflict if they differ, the stored record is live, and the sent record does not
+     * supersede it. The caller then sends the stored record to the process, so that the process can
+     * refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
         return stored.isLive()
@@ -594,7 +600,8 @@ class MembershipProtocol {
      * Marks the member with the given process ID as failed. If the member had announced that it was
      * leaving, marks it as left instead.
      *
-     * @param isRefused whether the process is known to have exited while its host is still up
+     * @param isRefused whether the process is known to have exited while its host is still up, for
+     *     example because the host refused a connection
      */
     private void confirm(UUID process, boolean isRefused) {
         table.findByProcess(process)
@@ -642,7 +649,7 @@ class MembershipProtocol {
                     new Suspicion(update, since + FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS);
             if (suspicions.putIfAbsent(update.process(), suspicion) == null) {
                 log.debug(
-                        "suspecting member after report: node={} reported_state={}",
+                        "marking member as suspect after a gossip report: node={} reported_state={}",
                         update.name(),
                         update.state());
                 dissemination.enqueue(update, from, false);
@@ -737,9 +744,8 @@ class MembershipProtocol {
         }
         for (MemberRecord earlier : conflicts) {
             if (update.replaces(earlier)) {
-                // This call matters only if the earlier process had a different name. Otherwise,
-                // the
-                // merge has already overwritten its record.
+                // This call matters only if the earlier process had a different name. If the name
+                // is the same, the update has already replaced its record.
                 confirm(earlier.process(), true);
             }
         }
@@ -782,9 +788,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Resolves a name conflict after a direct message from another process that has this node's
-     * name or ID. The process with the longer uptime keeps the name. A message from this node's own
-     * address is ignored, because its sender is this node's previous process.
+     * Handles a direct message from another process that has this node's name or ID. The process
+     * with the longer uptime keeps the name. A message from this node's own address is ignored,
+     * because its sender is this node's previous process.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
         if (isPreviousLocalProcess(record)) {

@@ -26,9 +26,10 @@ final class NameConflictResolver {
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
     /**
-     * How long an older process must keep claiming this node's name or ID before this node stops.
-     * It also limits how long conflict reports can delay startup. The timeout is longer than the
-     * time that the failure detector needs to mark a silent process as failed.
+     * How long an older process must keep claiming this node's name or ID before this node stops,
+     * unless the cluster has already accepted this node. The timeout also limits how long conflict
+     * reports can delay startup. It is longer than the failure detector takes to mark a silent
+     * process as failed.
      */
     private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
 
@@ -85,10 +86,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records that this node currently has neighbors. Also marks the node as accepted by the
-     * cluster if no claim is active and the first call to this method was more than 10.5 seconds
-     * ago (the conflict timeout plus the quiet period). A name conflict does not stop an accepted
-     * node.
+     * Records that this node currently has neighbors. If it first had neighbors more than 10.5
+     * seconds ago and no older process is claiming its name or ID, the node counts as accepted by
+     * the cluster. A name conflict does not stop an accepted node.
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {
@@ -119,8 +119,8 @@ final class NameConflictResolver {
 
     /**
      * Records that another member has reported a different process with this node's name or ID.
-     * Reports delay startup for at most {@link #CONFLICT_TIMEOUT_MILLIS}. The delay ends earlier if
-     * the reports stop or if a connection to the other process is refused.
+     * Startup is then delayed for at most {@link #CONFLICT_TIMEOUT_MILLIS}. The delay ends earlier
+     * if the reports stop or if a connection to the other process is refused.
      */
     synchronized void onConflictReported(long now) {
         reports.add(now);

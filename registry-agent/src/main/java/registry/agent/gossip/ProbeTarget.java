@@ -24,7 +24,11 @@ final class ProbeTarget {
     /** Whether the process is a neighbor to which updates are forwarded. */
     boolean isSuccessor;
 
-    /** The arrival time of the last message from the process, or the time when monitoring began. */
+    /**
+     * The arrival time of the last message from the process. Before the first message, this is the
+     * time when monitoring began. {@link FailureDetector#suspect} may move that time back to
+     * shorten the failure timeout.
+     */
     long aliveAt;
 
     boolean wasHeard;
@@ -39,14 +43,14 @@ final class ProbeTarget {
     boolean heartbeatsMissing;
 
     /**
-     * The time at which probing starts regardless of how long the process has been silent, or
-     * {@link #NEVER}.
+     * The time at which probing is scheduled to start, or {@link #NEVER}. Probing starts at that
+     * time regardless of how long the process has been silent.
      */
     long suspectAt = NEVER;
 
     /**
-     * Whether a refused connection should be treated as a permanent exit of the process rather than
-     * as a restart.
+     * Whether a refused connection marks the process as failed immediately. Otherwise, the process
+     * is given time to restart.
      */
     boolean failsWhenRefused;
 
@@ -58,7 +62,7 @@ final class ProbeTarget {
     long nextProbe;
     int probeRound;
 
-    /** The time when a connection to the process was last refused. */
+    /** The last time that a connection was refused while the process was being probed. */
     long refusedAt = Long.MIN_VALUE / 2;
 
     ProbeTarget(MemberRecord record, InetSocketAddress address, long now) {

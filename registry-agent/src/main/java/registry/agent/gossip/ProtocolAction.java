@@ -17,7 +17,7 @@ sealed interface ProtocolAction {
             implements ProtocolAction {}
 
     /**
-     * A request to send a TCP ping or the response to one.
+     * A request to send either a TCP ping or a ping response.
      *
      * @param wantsAck true for a ping, false for a response
      */
@@ -45,9 +45,8 @@ sealed interface ProtocolAction {
     record WrongDatacenter(MemberRecord member) implements ForAgent {}
 
     /**
-     * A notification that startup can stop waiting for this node's first announcement to be
-     * acknowledged. Either a server has acknowledged the announcement, or this node knows no other
-     * live server.
+     * A notification that startup can continue. Either a server has acknowledged this node's first
+     * announcement, or this node knows no other live server.
      */
     record Announced() implements ForAgent {}
 

@@ -47,7 +47,7 @@ sealed interface ProtocolEvent {
 
     /**
      * An operator's request to mark a member as left. The request has no effect if the member is
-     * alive.
+     * alive or starting.
      *
      * @param prune whether to remove the member from the member list as well
      */

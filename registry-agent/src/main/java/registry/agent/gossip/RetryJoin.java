@@ -31,8 +31,9 @@ import registry.common.os.DurableFiles;
  * the configuration, from {@code join} requests, and from the member file in the data directory.
  * Host names are resolved again for every join attempt.
  *
- * <p>The member file stores the last known members and the initial incarnation of the last process.
- * The next process uses a higher incarnation, even if the clock has moved backward.
+ * <p>The member file stores the last known members and the incarnation number with which the agent
+ * last started. After a restart, the agent uses a higher number, even if the clock has moved
+ * backward.
  *
  * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
  */

@@ -4,9 +4,9 @@ import java.net.InetSocketAddress;
 import registry.common.net.IpAddresses;
 
 /**
- * An address at which a member may be found. It is either a join address, where any member of the
- * datacenter may respond, or the remembered address of a particular node. A different node at a
- * remembered address ignores the request.
+ * An address that this node contacts to join the cluster. At a join address, any member of the
+ * datacenter may respond. At the remembered address of a previously seen node, only that node
+ * responds.
  *
  * @param nodeId the ID of the node that was last seen at a remembered address; empty for a join
  *     address

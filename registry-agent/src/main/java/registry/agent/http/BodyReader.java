@@ -43,7 +43,10 @@ final class BodyReader {
     private static final int CHUNK_BYTES = 16 << 10;
     private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** The minimum average transfer rate after the grace period. */
+    /**
+     * The minimum average rate at which a client must send the body once the grace period has
+     * ended.
+     */
     private static final long MIN_BYTES_PER_SECOND = 1024;
 
     /** The request attribute that holds the quota permit for the body. */

@@ -118,7 +118,7 @@ final class Dispatcher {
             InetAddress client = request.client();
             LOG.warn(
                     "rejected request with an unknown ACL token: address={} path={} "
-                            + "agent_total_since_start={}",
+                            + "unknown_token_requests_since_start={}",
                     client == null ? "" : client.getHostAddress(),
                     request.path(),
                     count);

@@ -16,9 +16,10 @@ import registry.common.limit.ConnectionLimiter;
 import registry.rpc.ApiResponse;
 
 /**
- * The middleware that enforces {@code limits.http_max_conns_per_client}. Requests on excess
- * connections get status 429. When the total connection limit is reached, the limiter closes the
- * least recently used connection of the client that has the most connections.
+ * The limiter that enforces {@code limits.http_max_conns_per_client}. Requests on excess
+ * connections get status 429. With HTTP/2, each concurrent request counts as a connection. When the
+ * total connection limit is reached, the limiter closes the least recently used connection of the
+ * client that has the most connections.
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
     /**
@@ -83,8 +84,8 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     }
 
     /**
-     * Returns a 429 response if the request or its connection exceeds the limit, and otherwise
-     * null.
+     * Returns a 429 response if the client is over its limit, and otherwise null. The limit counts
+     * concurrent requests for HTTP/2, and connections for HTTP/1.
      */
     @Nullable ApiResponse checkLimit(Request request) {
         ConnectionMetaData metaData = request.getConnectionMetaData();

@@ -154,8 +154,8 @@ final class RequestRouter {
 
     /**
      * Returns whether the path may end with a service or check ID. Such paths are exempt from
-     * normalization and from the filter for unprintable characters. An ID can contain any
-     * character, and clients must still be able to deregister it.
+     * normalization and from the filter for unprintable characters. Clients must be able to
+     * deregister a service or check whatever characters its ID contains.
      */
     private static boolean isRegistrationPath(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");

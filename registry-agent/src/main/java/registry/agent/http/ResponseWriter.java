@@ -21,8 +21,8 @@ import registry.rpc.acl.DefaultPolicy;
  */
 final class ResponseWriter {
     /**
-     * The largest body that is sent with {@code Content-Length}. Larger bodies are chunked, as in
-     * Go's server.
+     * The size of the largest in-memory body that is sent with {@code Content-Length}. Larger
+     * bodies are chunked, as in Go's server.
      */
     private static final int MAX_UNCHUNKED_BYTES = 2048;
 
@@ -54,8 +54,8 @@ final class ResponseWriter {
     }
 
     /**
-     * Returns the response with a gzip-compressed body if the body is large enough and the client
-     * accepts gzip. Otherwise returns the response unchanged.
+     * Returns the response with a gzip-compressed body if the client accepts gzip and the body is
+     * large enough and not already compressed. Otherwise returns the response unchanged.
      */
     ApiResponse compress(Request request, ApiResponse result) {
         return result.body().length >= Gzip.MIN_BYTES && Gzip.isAccepted(request, result)

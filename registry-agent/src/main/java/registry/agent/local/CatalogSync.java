@@ -71,7 +71,7 @@ final class CatalogSync implements AutoCloseable {
     private static final Duration FULL_SYNC_JITTER = Duration.ofMinutes(1);
 
     /**
-     * The delay before the next full sync after a failure, or while the node is missing from the
+     * The delay before the next full sync if a sync has failed or the node is missing from the
      * catalog. No backoff is needed, because the RPC client already retries for several seconds.
      */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
@@ -93,14 +93,15 @@ final class CatalogSync implements AutoCloseable {
     private static final Duration MAX_DEBOUNCE_DELAY = Duration.ofSeconds(5);
 
     /**
-     * The maximum number of groups that a sync pushes concurrently. Concurrent writes can share an
-     * fsync of the Raft log.
+     * The maximum number of groups that a sync pushes concurrently. A group is one service with its
+     * checks, or all node-level checks. Concurrent pushes can share an fsync of the Raft log.
      */
     private static final int MAX_CONCURRENT_PUSHES = 16;
 
     /**
-     * The maximum number of times that one call to {@code push} sends a group that keeps changing.
-     * No change is lost at this limit, because every change schedules another push.
+     * The maximum number of times that one call to {@code push} sends a group (a service with its
+     * checks, or the node-level checks). A group is sent again if it changes during the push.
+     * Reaching the limit loses no change, because every change schedules another push.
      */
     private static final int MAX_PUSH_ROUNDS = 4;
 
@@ -117,8 +118,8 @@ final class CatalogSync implements AutoCloseable {
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
-     * The locks that serialize the pushes of each group (a service with its checks, or the
-     * node-level checks).
+     * The locks that prevent concurrent pushes of the same group to the catalog. A group is either
+     * one service with its checks, or all node-level checks.
      */
     private final StripedLocks pushLocks = new StripedLocks();
 
@@ -129,7 +130,10 @@ final class CatalogSync implements AutoCloseable {
      */
     private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
-    /** The rejection reason for each group that the servers currently reject. */
+    /**
+     * The rejection reason for each group that the servers currently reject. A group is either a
+     * service with its checks, or all node-level checks.
+     */
     private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
     private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
@@ -145,7 +149,7 @@ final class CatalogSync implements AutoCloseable {
     @GuardedBy("this")
     private boolean fullSyncRequested = true;
 
-    // The following fields are confined to the anti-entropy thread.
+    // After start(), only the anti-entropy thread uses the following fields.
     private final List<Thread> watches = new ArrayList<>();
     private @Nullable Consumer<List<HealthCheck>> beforeFirstSync;
 
@@ -295,14 +299,15 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * The response of {@code Catalog.NodeServiceList}. Both fields are null for an unknown node.
+     * The response of {@code /v1/catalog/node-services}. Both fields are null for an unknown node.
      */
     record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
 
     /**
-     * Starts a full sync by reading the catalog, and returns the groups to push. The read fails if
-     * this node's catalog entries exceed the response size limit. In that case, this method returns
-     * all known groups, so that local changes are still pushed.
+     * Starts a full sync by reading the catalog, and returns the groups to push. A group is a
+     * service with its checks, or the node-level checks. The read fails if this node's catalog
+     * entries exceed the response size limit. In that case, this method returns all known groups,
+     * so that local changes are still pushed.
      */
     private Collection<String> beginFullSync() throws InterruptedException {
         try {
@@ -399,7 +404,8 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Starts a blocking query that requests a full sync when this node's catalog entries change.
+     * Starts a background blocking query on this node's catalog entries. A full sync is requested
+     * when the entries change, and also when the query times out or fails.
      */
     private void watch(RpcRoute route, long index) {
         Runnable watch =
@@ -411,8 +417,8 @@ final class CatalogSync implements AutoCloseable {
                                 index);
                         requestFullSync();
                     } catch (InterruptedException e) {
-                        // The watch was canceled by a full sync, which starts a new one, or by
-                        // shutdown.
+                        // Either the agent is shutting down, or a full sync is replacing this
+                        // watch.
                     }
                 };
         watches.add(Thread.ofVirtual().name("anti-entropy-watch").start(watch));
@@ -471,7 +477,8 @@ final class CatalogSync implements AutoCloseable {
 
     /**
      * Returns whether a failed push should cause the remaining groups to be skipped. This is true
-     * for all errors except an internal server error, which may affect only one group.
+     * after a transient error, but not after an internal server error, which may affect only one
+     * group.
      */
     private static boolean stopsPushes(@Nullable ApiException failure) {
         return failure != null && failure.kind() != ApiException.Kind.INTERNAL;
@@ -490,7 +497,10 @@ final class CatalogSync implements AutoCloseable {
         return !localTables.node().equals(acknowledgedNode);
     }
 
-    /** Pushes the difference between the desired and the acknowledged state of a group. */
+    /**
+     * Syncs one group to the catalog. A group is a service with its checks, or the node-level
+     * checks. Only the differences from the last acknowledged state are sent.
+     */
     private void push(String group) {
         try {
             synchronized (pushLocks.of(group)) {

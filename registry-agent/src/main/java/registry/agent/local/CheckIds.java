@@ -44,9 +44,8 @@ final class CheckIds {
     }
 
     /**
-     * Returns the ID to use for a check whose original ID is already taken by a check that belongs
-     * to another service or to the node. The result is {@code ID@SERVICE}, or {@code ID@node} for a
-     * node-level check.
+     * Returns the ID to use for a check whose original ID is already used by another service or by
+     * the node. The result is {@code ID@SERVICE}, or {@code ID@node} for a node-level check.
      */
     static String qualifiedId(CheckDefinition check) {
         return check.id() + ownerSuffix(check);

@@ -46,8 +46,8 @@ record DefinitionLoader(
         }
         for (ServiceDefinition service : stored.services()) {
             if (localTables.serviceEntry(service.id()) == null) {
-                // The checks of a stored service are stored separately, with their IDs already
-                // assigned.
+                // Add the service without checks. Its checks are stored as separate rows with their
+                // assigned IDs, and are loaded below.
                 created.addAll(put(service, List.of(), Source.API));
             } else {
                 changes.deleteService(service.id());
@@ -79,8 +79,8 @@ record DefinitionLoader(
             orphanedResults.remove(LocalTables.group(check.id()));
             LocalStore.Result result = stored.results().get(LocalTables.group(check.id()));
             if (stored.resultsLost() && check.isTtl()) {
-                // Start as critical, because the definition's initial status could mark a failed
-                // instance as healthy.
+                // The stored results were lost, so start the check as critical. The initial status
+                // from its definition could mark a failed instance as healthy.
                 result =
                         new LocalStore.Result(
                                 HealthCheck.CRITICAL,
@@ -105,8 +105,8 @@ record DefinitionLoader(
     }
 
     /**
-     * Restores the last stored result of a check. A TTL check whose deadline has passed becomes
-     * critical.
+     * Restores the last stored result of a check. A TTL check becomes critical if its stored
+     * deadline has passed by at least {@link LocalCheck#deadlineSlack}.
      */
     private void restore(LocalCheck check, LocalStore.@Nullable Result storedResult) {
         check.restored = true;

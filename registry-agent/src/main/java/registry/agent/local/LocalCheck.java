@@ -126,10 +126,10 @@ final class LocalCheck {
     }
 
     /**
-     * Returns whether the catalog has a failure of this check that was not written to disk before
-     * the agent restarted. This is the case if the check changed to warning or critical in the
-     * catalog after the time of the restored result. Returns false if the check is already critical
-     * or has produced a new result since startup.
+     * Returns whether the catalog shows a failure of this check that the agent did not save to disk
+     * before it restarted. This is the case if the catalog's warning or critical status is newer
+     * than the result restored from disk. Returns false if the check is already critical or has
+     * produced a new result since startup.
      */
     boolean missedFailure(HealthCheck inCatalog) {
         Instant since = inCatalog.since();

@@ -23,8 +23,8 @@ import registry.rpc.acl.Permission;
 
 /**
  * The component that runs this node's checks and applies changes to service and check definitions.
- * For each check result, it updates the in-memory tables and the database, re-evaluates the alias
- * checks, and schedules a sync to the catalog. This class is thread-safe.
+ * It records check results in memory and in the database. When a result changes, it also
+ * re-evaluates the alias checks and schedules a sync to the catalog. This class is thread-safe.
  *
  * <p>No method waits for the disk, so results reach the servers even while the disk hangs. Database
  * writes are submitted under the lock of {@link LocalTables}, so they are written in the same order
@@ -34,8 +34,8 @@ final class LocalChecks implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalChecks.class);
 
     /**
-     * Matches a URL and captures only its scheme and host, because the other parts may contain
-     * credentials.
+     * The pattern of an HTTP or HTTPS URL. It captures only the scheme, host and port, because the
+     * other parts may contain credentials.
      */
     private static final String URL_PATTERN = "(https?://)(?:[^/@\\s]*@)?([^/?\\s\"]+)[^\\s\"]*";
 
@@ -112,7 +112,8 @@ final class LocalChecks implements AutoCloseable {
                 return null;
             }
             // Mark the entries as out of sync before releasing the lock. Otherwise anti-entropy
-            // could push the change before they are marked, and would then push it a second time.
+            // could push the change first, and marking the entries afterward would cause a second
+            // push.
             catalogSync.invalidate(changeSet.touched());
             addCheckRows(changeSet, changes);
             submitted = changes.submit();
@@ -332,8 +333,9 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Re-evaluates the alias checks that refer to this node or its services. The evaluation repeats
-     * while results change, because one alias check can depend on another.
+     * Re-evaluates the alias checks that refer to this node or its services. One alias check can
+     * depend on another, so the evaluation runs until no result changes, at most {@link
+     * #MAX_ALIAS_STEPS} times.
      */
     void updateAliases() {
         boolean changes = true;
@@ -383,8 +385,8 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Stops all checks, including any that start later. Results that arrive afterward are
-     * discarded.
+     * Stops all checks. A check that is started after this call is stopped immediately, and late
+     * results are discarded.
      */
     @Override
     public void close() {

@@ -116,8 +116,8 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Sets the ACL check for alias checks that were registered through the API. Such an alias shows
-     * the output of the aliased check only if its token may read that check. Call this method
+     * Enforces ACLs on alias checks that were registered through the API. Such an alias shows the
+     * output of the aliased check only if the alias's token may read that check. Call this method
      * before {@link #start}.
      */
     public void restrictAliases(AliasPermissions permissions) {
@@ -281,8 +281,8 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Rejects new checks that would exceed the per-service limit. Existing checks can always be
-     * updated.
+     * Rejects new checks that would exceed the per-service limit. Maintenance checks and updates to
+     * existing checks do not count as new.
      */
     private void enforceCheckLimit(String serviceId, List<CheckDefinition> newChecks) {
         LocalService service = localTables.serviceEntry(serviceId);
@@ -300,8 +300,8 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Returns the checks defined with the given ID, ignoring case. There is more than one if
-     * several services use the ID.
+     * Returns the checks whose definition specifies the given ID, ignoring case. There can be
+     * several, because different services may define checks with the same ID.
      */
     public List<HealthCheck> checksNamed(String checkId) {
         awaitLoaded();
@@ -325,9 +325,9 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Removes a check. If several services use the ID, removes only one of their checks, preferring
-     * the one that was not renamed to {@code ID@SERVICE}. Returns false if the check does not
-     * exist.
+     * Removes a check. If several services define a check with this ID, only one of those checks is
+     * removed. A check that kept the ID is chosen before one that was renamed to {@code
+     * ID@SERVICE}. Returns false if the check does not exist.
      */
     public boolean removeCheck(String checkId) {
         awaitLoaded();

@@ -90,8 +90,8 @@ final class LocalTables {
         }
 
         /**
-         * Returns the service and the checks of this change in their catalog form, keyed by group
-         * name.
+         * Returns the affected service and checks as catalog entries, keyed by group name. A group
+         * is a service with its checks, or the node-level checks.
          */
         Map<String, SyncEntry> touched() {
             return SyncEntry.byGroup(
@@ -135,14 +135,14 @@ final class LocalTables {
         return checks.get(id);
     }
 
-    /** Returns the catalog form of the checks that {@link #checksDefinedAs} finds. */
+    /** Returns the same checks as {@link #checksDefinedAs}, as {@link HealthCheck} records. */
     synchronized List<HealthCheck> checksNamed(String id) {
         return checksDefinedAs(id).stream().map(check -> check.view).toList();
     }
 
     /**
      * Returns all checks whose definition specified the given ID. This includes checks that were
-     * renamed to {@code ID@SERVICE} because another service already used the ID.
+     * renamed to {@code ID@SERVICE} or {@code ID@node} because the ID was already in use.
      */
     synchronized List<LocalCheck> checksDefinedAs(String id) {
         List<LocalCheck> all = new ArrayList<>();
@@ -238,10 +238,11 @@ final class LocalTables {
     }
 
     /**
-     * Returns the definition with an ID that is unique on this node. The ID is changed to {@code
-     * ID@SERVICE} (or {@code ID@node}) if a check of another service or of the node already uses
-     * it, or if this check was renamed before. Collisions are possible because a check's ID
-     * defaults to its name, and the catalog identifies a node's checks by ID alone.
+     * Returns the definition with an ID that is unique on this node. If a check with a different
+     * owner (a service or the node) already uses the ID, this check is renamed to {@code
+     * ID@SERVICE} or {@code ID@node}. A check that was renamed before keeps its new ID. Collisions
+     * are possible because a check's ID defaults to its name, and the catalog identifies a node's
+     * checks by ID alone.
      */
     @GuardedBy("this")
     private CheckDefinition withUniqueId(CheckDefinition definition) {
@@ -299,7 +300,10 @@ final class LocalTables {
         return changeSet;
     }
 
-    /** Adds or replaces a standalone check. Returns null if its service does not exist. */
+    /**
+     * Adds or replaces a check that is defined outside a service definition. Returns null if the
+     * check refers to a service that does not exist.
+     */
     synchronized @Nullable ChangeSet putCheck(
             CheckDefinition definition, LocalState.Source source, boolean isReload) {
         LocalService service = null;
@@ -404,8 +408,8 @@ final class LocalTables {
     }
 
     /**
-     * Returns the ACL token with which a group is registered in the catalog. An empty string means
-     * that the agent's token is used.
+     * Returns the ACL token for registering a group, which is a service with its checks or the
+     * node-level checks. An empty string means that the agent's token is used.
      */
     synchronized String token(String group) {
         LocalService service = services.get(group);
@@ -416,7 +420,10 @@ final class LocalTables {
         return definedToken.isEmpty() ? serviceToken.apply(service.source) : definedToken;
     }
 
-    /** Returns a new mutable set with the node's group and the groups of all services. */
+    /**
+     * Returns the names of all sync groups as a new mutable set. There is one group for the
+     * node-level checks, and one for each service with its checks.
+     */
     synchronized Set<String> groups() {
         Set<String> groups = new LinkedHashSet<>(Set.of(NODE));
         services.keySet().forEach(id -> groups.add(group(id)));
@@ -427,7 +434,10 @@ final class LocalTables {
         return group.equals(NODE) || services.containsKey(group);
     }
 
-    /** Returns the state that the catalog should have for a group. */
+    /**
+     * Returns the state that the catalog should have for a group. A group is either a service with
+     * its checks, or all node-level checks.
+     */
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")
     synchronized SyncEntry desiredState(String group) {

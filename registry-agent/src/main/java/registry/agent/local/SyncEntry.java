@@ -22,7 +22,10 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
         return new SyncEntry(service, byId);
     }
 
-    /** Groups a node's services and checks. Omits {@code serfHealth}, which the leader manages. */
+    /**
+     * Groups a node's services and checks into one entry per service and one for the node-level
+     * checks. Omits {@code serfHealth}, which the leader manages.
+     */
     static Map<String, SyncEntry> byGroup(List<NodeService> services, HealthCheck... checks) {
         var groups = new TreeMap<String, SyncEntry>();
         for (NodeService service : services) {

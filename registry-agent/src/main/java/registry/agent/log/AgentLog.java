@@ -38,10 +38,10 @@ import registry.api.json.Json;
 import registry.common.os.AsyncLogStream;
 
 /**
- * The logging setup, which writes Consul-style lines to stdout: {@code 2026-11-22T11:59:59.556Z
- * [INFO] agent.http: message: key=value}. Logback discovers this class as its configurator, so no
- * configuration file is read. Only warnings and errors are logged until {@link #configure(Log)} is
- * called.
+ * The logging setup, which by default writes Consul-style lines to stdout: {@code
+ * 2026-11-22T11:59:59.556Z [INFO] agent.http: message: key=value}. Logback discovers this class as
+ * its configurator, so no configuration file is read. Only warnings and errors are logged until
+ * {@link #configure(Log)} is called.
  */
 public final class AgentLog extends ContextAwareBase implements Configurator {
     public static final DateTimeFormatter TIME =
@@ -66,8 +66,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     private static final String GOSSIP = "org.jgroups";
 
     /**
-     * The logger for metrics dumps. It logs only at an operator's request, so it is enabled at
-     * every level.
+     * The logger for metrics dumps. It logs only at an operator's request, so its output appears
+     * regardless of the configured log level.
      */
     private static final String METRICS_LOGGER = Metrics.class.getName();
 
@@ -177,8 +177,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Sets the logger levels to the most verbose level that is required by the configuration or by
-     * any tap (a log stream opened with {@code tap}).
+     * Updates the logger levels so that they are verbose enough for both the configured log level
+     * and all open log streams (see {@link #tap}).
      */
     private static synchronized void applyLevels(LoggerContext context) {
         Level configured = configured(context);

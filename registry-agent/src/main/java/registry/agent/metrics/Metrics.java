@@ -94,7 +94,7 @@ public final class Metrics {
         }
     }
 
-    /** The maximum number of values that statsd receives for one series and interval. */
+    /** The maximum number of values that are sent to statsd for one series in one interval. */
     private static final int MAX_STATSD_VALUES = 256;
 
     private final Telemetry telemetry;
@@ -105,7 +105,7 @@ public final class Metrics {
     private final List<Gauges> gauges;
 
     /**
-     * Creates an empty registry.
+     * Creates a metrics registry that has no counters or samples yet.
      *
      * @param gauges the gauge sources, in output order
      */

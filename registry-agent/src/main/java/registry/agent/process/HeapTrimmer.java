@@ -4,17 +4,19 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * A background task that triggers a full garbage collection when the heap has grown. Without this
- * task, the serial collector would not collect the old generation until the heap reached its
- * maximum size. An idle agent would reach that size in about a day, and a busy server in seconds.
+ * A background task that triggers a full garbage collection when the heap has grown by more than an
+ * allowed amount. Without this task, the serial collector would not collect the old generation
+ * until the heap reached its maximum size. An idle agent would reach that size in about a day, and
+ * a busy server in seconds.
  */
 public final class HeapTrimmer {
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
     private static final long MB = 1 << 20;
 
     /**
-     * The fixed part of the heap growth that is tolerated while the agent is busy. The heap may
-     * grow by this amount plus half of its size after the last collection.
+     * The fixed part of the heap growth that is tolerated while the agent is busy. A heap of up to
+     * {@link #LARGE_HEAP_BYTES} may grow by this amount plus half of the size that it had after the
+     * last collection.
      *
      * <p>The value is large enough that roughly the first 1,000 writes after startup do not trigger
      * a collection. At that stage, one collection would cost as much CPU time as 30 writes.
@@ -22,23 +24,23 @@ public final class HeapTrimmer {
     private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 
     /**
-     * The heap size above which a collection pauses the agent for more than 100 ms. A larger heap
-     * is collected only when it has doubled.
+     * The heap size above which a collection pauses the agent for more than 100 ms. If the heap is
+     * still larger than this after a collection, the next collection is not triggered until the
+     * heap has doubled.
      */
     private static final long LARGE_HEAP_BYTES = 80 * MB;
 
     /**
      * The number of consecutive calls to {@code check} without heap growth after which the agent is
-     * considered idle. An idle agent runs a collection if its heap has grown by more than 1 MB
-     * since the last collection, unless that collection left the heap larger than {@code
-     * LARGE_HEAP_BYTES}.
+     * considered idle. While the agent is idle, {@link #check} allows less heap growth before it
+     * runs a collection.
      */
     private static final int IDLE_CHECKS = 10;
 
     private final LongSupplier heap;
     private final Runnable collection;
 
-    /** The heap size in bytes after the last collection. */
+    /** The smallest heap size, in bytes, seen since this class last triggered a collection. */
     private long baselineBytes;
 
     /** The heap size in bytes at the end of the last call to {@code check}. */
@@ -80,8 +82,9 @@ public final class HeapTrimmer {
 
     /**
      * Runs a collection if the heap has grown by more than the allowed amount since the last
-     * collection. The allowance is much smaller while the agent is idle. A large heap is always
-     * allowed to double.
+     * collection. The allowance is much smaller while the agent is idle. If the heap was larger
+     * than {@link #LARGE_HEAP_BYTES} after the last collection, it may double even while the agent
+     * is idle.
      */
     void check() {
         long currentBytes = heap.getAsLong();

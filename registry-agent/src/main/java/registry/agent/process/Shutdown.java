@@ -49,10 +49,9 @@ public final class Shutdown {
     }
 
     /**
-     * Requests a graceful shutdown and blocks until the agent has left the cluster, which is
-     * reported through {@code completeLeaveRequests}. If a shutdown without leaving was requested
-     * earlier, that request takes precedence, and this method returns although the agent has not
-     * left.
+     * Requests a graceful shutdown and blocks until {@link #completeLeaveRequests} is called. By
+     * then, the agent has normally left the cluster. It does not leave if a non-graceful shutdown
+     * was requested first.
      */
     public void requestAndWait() {
         leaveRequests.add(Thread.currentThread());

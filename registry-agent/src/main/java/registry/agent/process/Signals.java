@@ -11,9 +11,10 @@ import registry.common.os.SignalHandler;
 
 /**
  * The agent's signal handlers, which follow Consul 1.9.8. SIGHUP reloads the configuration, and
- * SIGUSR1 logs the metrics. Both are deferred until the agent has started. SIGINT and SIGTERM stop
- * the agent, gracefully or not according to the configuration. A second SIGINT or SIGTERM exits
- * immediately with status 1.
+ * SIGUSR1 logs the metrics. Both are deferred until the agent has started.
+ *
+ * <p>SIGINT and SIGTERM stop the agent. The configuration determines whether the agent leaves the
+ * cluster first. A second SIGINT or SIGTERM makes the agent exit immediately with status 1.
  */
 public final class Signals {
     private static final Logger log = LoggerFactory.getLogger(Signals.class);

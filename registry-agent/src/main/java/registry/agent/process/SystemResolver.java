@@ -12,8 +12,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
 /**
- * A resolver provider that makes the JVM use the system resolver, and therefore {@code
- * nsswitch.conf}, with a timeout for lookups of the local host name. The JVM uses the first
+ * A resolver provider that makes the JVM use the system resolver, which follows {@code
+ * nsswitch.conf}. It adds a timeout to lookups of the local host name. The JVM uses the first
  * provider that it finds, so this provider must precede the one in the dnsjava library.
  */
 public final class SystemResolver extends InetAddressResolverProvider {

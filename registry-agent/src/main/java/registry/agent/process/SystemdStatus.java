@@ -78,7 +78,8 @@ public final class SystemdStatus implements AutoCloseable {
 
     private void report() {
         long watchdog = systemd.watchdog().toNanos();
-        // Send three pings per watchdog timeout, so that two of them may be late.
+        // Ping well before the watchdog timeout, so that a slightly late ping still arrives in
+        // time.
         long pingIntervalNanos = watchdog / 3;
         long period =
                 watchdog == 0

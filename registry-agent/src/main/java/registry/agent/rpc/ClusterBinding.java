@@ -116,8 +116,8 @@ public final class ClusterBinding implements AutoCloseable {
             return Json.read(Files.readAllBytes(file), Stored.class);
         } catch (IOException | UncheckedIOException e) {
             log.warn(
-                    "failed to read the stored cluster ID, will join the cluster at the "
-                            + "join address: file={} error=\"{}\"",
+                    "failed to read the stored cluster ID, will select a cluster again "
+                            + "using the join addresses: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
             return Stored.NONE;
@@ -199,14 +199,14 @@ public final class ClusterBinding implements AutoCloseable {
         }
         return Optional.of(
                 localClusterId.isEmpty()
-                        ? ("this agent has not selected a cluster: %s. Set retry_join to the "
+                        ? ("this agent cannot determine which cluster to use: %s. Set retry_join to the "
                                         + "servers of a single cluster")
                                 .formatted(others)
                         : ("this agent belongs to cluster %s, whose servers do not "
                                         + "respond. Only servers of other clusters respond: %s. "
                                         + "To move this agent to another cluster, run "
                                         + "\"registry leave\", "
-                                        + "set retry_join to the servers of that cluster, and "
+                                        + "set retry_join to the new cluster's servers, and "
                                         + "start the agent again")
                                 .formatted(localClusterId, others));
     }

@@ -59,7 +59,10 @@ final class ClusterSelector {
 
     private final SequencedSet<String> rejected;
 
-    /** The time at which each of the other responding clusters was first seen. */
+    /**
+     * The {@code System.nanoTime()} at which each other cluster was first seen, by cluster ID. An
+     * entry is removed when that cluster stops responding.
+     */
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     private String clusterId;
@@ -102,9 +105,8 @@ final class ClusterSelector {
      * This may select, switch or reject a cluster.
      *
      * @param joinTargets the IDs of the nodes at the agent's join addresses
-     * @param responses the responses of the servers that were reachable on their RPC port. The list
-     *     may be empty while {@link #isSettled} returns true, because the servers are not polled
-     *     then.
+     * @param responses the responses of the servers that were reachable on their RPC port. The
+     *     servers are not polled while {@link #isSettled} returns true, so the list may be empty.
      */
     void update(
             List<MembershipView.Peer> members,
@@ -142,7 +144,7 @@ final class ClusterSelector {
                     && other.claimOn(clusterId).isPresent()
                     && !rejected.contains(other.clusterId())) {
                 log.warn(
-                        "following the cluster that was recovered with peers.json: cluster_id={} previous_cluster_id={} server={}",
+                        "switching to the cluster that was recovered with peers.json: cluster_id={} previous_cluster_id={} server={}",
                         other.clusterId(),
                         clusterId,
                         other.name());
@@ -180,8 +182,8 @@ final class ClusterSelector {
     /**
      * Rejects another cluster if it is running at the same time as the agent's own cluster. This is
      * the case if one of the agent's own servers has responded since the other cluster was first
-     * seen. The other cluster may claim to have been recovered from the agent's cluster. It is then
-     * rejected only if the responding server also disproves that claim.
+     * seen. If the other cluster claims to have been recovered from the agent's cluster, the
+     * responding server must also disprove that claim.
      */
     private void rejectIfConcurrent(ServerIdentity other, List<Response> localResponses, long now) {
         long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
@@ -210,10 +212,10 @@ final class ClusterSelector {
     }
 
     /**
-     * Selects the cluster for an agent that has none yet. The cluster that is found at the most
-     * join addresses is selected. If several clusters tie, the one with the most servers is
-     * selected. If no cluster is found at any join address, a cluster is selected only if no other
-     * cluster is visible.
+     * Selects the cluster for an agent that has none yet. Selects the cluster to which the largest
+     * number of join addresses belong. If several clusters tie, the one with the most servers wins.
+     * If no join address belongs to a cluster, a cluster is selected only if it is the only one
+     * visible.
      *
      * <p>Returns an empty result if these rules do not yield exactly one cluster, or if none of
      * that cluster's servers responds.

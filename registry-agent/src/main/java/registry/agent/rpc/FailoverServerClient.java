@@ -18,8 +18,8 @@ import registry.server.health.HealthEndpoint;
 /**
  * A {@link ServerClient} decorator that implements {@code ?dc=any}. A query for the instances of a
  * service goes to the local datacenter if it has a passing instance, and otherwise fails over to
- * the nearest datacenter that has one. Other reads go to the local datacenter, and writes are
- * rejected.
+ * the nearest datacenter that has one. If no datacenter has one, the query stays local. Other reads
+ * go to the local datacenter, and writes are rejected.
  *
  * <p>The low six bits of the returned index identify the datacenter, so that a failover always
  * changes the index.
@@ -63,8 +63,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         }
         Target target = selection.target();
         ApiResponse response = target.servers().call(query.waiting(0, Duration.ZERO));
-        // An empty response would tell the caller that no datacenter has an instance. That is
-        // unknown if a datacenter could not be queried, so report the error instead.
+        // An empty response would tell the caller that no datacenter has an instance. A datacenter
+        // that could not be queried might have one, so report its error instead.
         if (selection.lost() != null && isEmpty(response)) {
             throw selection.lost();
         }
@@ -74,14 +74,14 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     /**
      * A datacenter to query.
      *
-     * @param code the number that identifies this datacenter in the low six bits of the returned
-     *     index; 0 for the local datacenter
+     * @param code the number that identifies this datacenter, or 0 for the local one. It is stored
+     *     in the low six bits of the index that is returned to the caller.
      */
     private record Target(ServerClient servers, int code) {}
 
     /**
-     * Returns the local datacenter, followed by the remote ones in order of round-trip time. The
-     * {@code code} of a remote datacenter is based on the alphabetical order of the names. The
+     * Returns the local datacenter, followed by up to 63 remote ones in order of round-trip time.
+     * The {@code code} of a remote datacenter is based on the alphabetical order of the names. The
      * codes therefore stay the same when round-trip times change.
      */
     private List<Target> targets() {
@@ -116,8 +116,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
      *
      * @param elsewhere a blocking query for each datacenter that was queried and had no passing
      *     instance. Each query returns when the instances in its datacenter change.
-     * @param lost the reason why a datacenter could not be queried, or null if all datacenters
-     *     responded or a passing instance was found
+     * @param lost the error if a datacenter could not be queried or may not have been discovered
+     *     yet. It is always null if a passing instance was found.
      */
     private record Selection(
             Target target, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}

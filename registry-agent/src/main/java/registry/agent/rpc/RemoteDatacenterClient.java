@@ -44,9 +44,9 @@ final class RemoteDatacenterClient extends RpcClient {
     private volatile boolean responsive;
 
     /**
-     * The last time at which the datacenter was considered responsive. It is updated by every check
-     * that finds a responsive server, and once more by the first check that finds none. The
-     * datacenter's downtime is measured from this time.
+     * The time from which the datacenter's downtime is measured. While the datacenter is
+     * responsive, this is the time of the latest health check. During an outage, it is the time of
+     * the first check that found no responsive server.
      */
     private volatile long lastResponsiveNanos = System.nanoTime();
 
@@ -123,8 +123,8 @@ final class RemoteDatacenterClient extends RpcClient {
     }
 
     /**
-     * Selects a server only if one is responsive. An open connection is not enough, because the WAN
-     * link may be down.
+     * Selects a server, or returns null if no server is responsive. An open connection is not
+     * enough, because the WAN link may be down.
      */
     @Override
     protected @Nullable RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {

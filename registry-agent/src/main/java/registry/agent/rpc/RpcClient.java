@@ -44,7 +44,7 @@ import registry.rpc.transport.Transport;
  *
  * <ul>
  *   <li>One server, which is chosen in round-robin order.
- *   <li>All unresponsive servers.
+ *   <li>Unresponsive servers, with exponential backoff.
  *   <li>All servers with pending requests that are safe to retry, such as blocking queries.
  *   <li>The server that is used for stale reads, if the client is active.
  *   <li>All servers, if no leader is known or if the client is active and has pending calls.
@@ -93,7 +93,7 @@ public class RpcClient extends RetryingServerClient {
      */
     private volatile String current = "";
 
-    /** The cluster binding, or null if the cluster never changes. */
+    /** The binding that selects which cluster to use, or null if the cluster never changes. */
     private volatile @Nullable ClusterBinding binding;
 
     /** The round-robin counter that selects the next server to probe. */
@@ -143,7 +143,7 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Creates a client whose cluster never changes.
+     * Creates a client that always uses the servers of the same cluster.
      *
      * @param transport the transport for connections to the servers; the caller must close it
      */

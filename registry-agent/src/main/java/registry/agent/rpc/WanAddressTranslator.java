@@ -39,8 +39,9 @@ public record WanAddressTranslator(ServerClient serverClient) implements ServerC
     }
 
     /**
-     * Translates all addresses in a JSON tree. A node's tagged address is a string, and a service's
-     * is an object with an address and a port.
+     * Replaces the addresses in a JSON tree with their {@code wan} tagged addresses, if present. A
+     * node's tagged address is a string. A service's tagged address is an object with an address
+     * and a port.
      */
     private static void translate(JsonNode value) {
         if (value instanceof ObjectNode row) {

@@ -36,8 +36,8 @@ import registry.rpc.transport.TransportTls;
  * retry_join_wan}.
  *
  * <p>Each address is dialed until the handshake reveals its datacenter. The {@link
- * RemoteDatacenterClient} for that datacenter then maintains the connection. If the server stops
- * responding, discovery starts again for its address, because it may come back as part of a
+ * RemoteDatacenterClient} for that datacenter then maintains the connection. If a server stops
+ * responding, discovery starts again for its address, because the server may rejoin as part of a
  * different datacenter.
  *
  * <p>This class is thread-safe.
@@ -213,8 +213,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = clients.get(datacenter);
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
-            // Use an error kind that the RPC client does not retry. Its retries would not call
-            // this method again, so they would fail even after the datacenter has been discovered.
+            // Use an error kind that the RPC client does not retry. A retry would not call this
+            // method again, so it would fail even after the datacenter has been discovered.
             ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()
@@ -241,14 +241,13 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 ? null
                 : new ApiException(
                         isStarting ? ApiException.Kind.NO_LEADER : ApiException.Kind.UNREACHABLE,
-                        "No path to datacenter: servers in retry_join_wan have not responded yet"
+                        "No path to datacenter: some servers in retry_join_wan have not responded yet"
                                 + rejectionReason().map(reason -> ": " + reason).orElse(""));
     }
 
     /**
-     * Returns the reason for a rejected handshake with one of the {@code retry_join_wan} servers
-     * that are still being discovered. Either side may have rejected the handshake. The result is
-     * empty if no handshake was rejected.
+     * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or
+     * empty if none was rejected. Only servers that are still being discovered are considered.
      */
     public Optional<String> rejectionReason() {
         return transport.rejectionReason(discoveryDialers.keySet());

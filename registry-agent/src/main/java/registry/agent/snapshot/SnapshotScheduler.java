@@ -143,8 +143,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     /**
-     * Reports the snapshot metrics if this process is the owner. Other servers report nothing,
-     * because their last success time would be misleadingly old.
+     * Reports the snapshot metrics if this process is responsible for saving snapshots. Other
+     * processes report nothing, because their last success time would be misleadingly old.
      */
     @Override
     public void read(Sink sink) {

@@ -34,9 +34,8 @@ import registry.server.snapshot.SnapshotArchive;
  * renamed atomically to {@code consul-NANOSECONDS.snap}, which is Consul's naming scheme. Old
  * snapshots are deleted only after a new one is complete.
  *
- * @param directory the fallback directory, which is used only if the configuration does not specify
- *     a path. Snapshots are not retained in the fallback directory: each one is deleted after the
- *     configured command has run.
+ * @param directory the directory to use if the configuration does not specify a path. In that case,
+ *     each snapshot is deleted after the configured command has run.
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**
@@ -65,8 +64,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**
      * A completed snapshot.
      *
-     * @param id the time in nanoseconds since the epoch, increased if necessary to exceed all IDs
-     *     in the directory
+     * @param id the creation time in nanoseconds since the epoch. If necessary, the value is
+     *     increased so that it exceeds the ID of every earlier snapshot in the directory.
      * @param index the Raft index of the state in the snapshot
      */
     public record Saved(long id, long index, long bytes) {}
@@ -109,7 +108,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
 
     /**
      * Saves a snapshot, runs the configured command, and deletes the snapshots that exceed the
-     * retention count. Blocks.
+     * retention count. Blocks until all steps have finished.
      *
      * @throws IOException if any step fails. No older snapshot is deleted unless saving and the
      *     command have succeeded.

@@ -16,8 +16,8 @@ public enum AgentTokenType {
     /** The token for ACL replication from the primary datacenter. */
     REPLICATION("acl_replication_token"),
     /**
-     * The token that registers a service from a configuration file, and its checks, if the service
-     * does not specify a token.
+     * The token for registering services and checks from configuration files. It is used when the
+     * definition does not specify its own token.
      */
     CONFIG_FILE_SERVICE_REGISTRATION,
     DNS;

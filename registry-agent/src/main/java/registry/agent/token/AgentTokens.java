@@ -24,7 +24,9 @@ public final class AgentTokens {
     private static final String TOKENS_FILE = "acl-tokens.json";
     private static final String NODE_SECRET_FILE = "acl-node-secret";
 
-    /** The name of the marker file that exists while ACLs are enabled on the servers. */
+    /**
+     * The name of the marker file that records that the servers were last seen with ACLs enabled.
+     */
     private static final String ACL_MARKER_FILE = "acl-enabled";
 
     private final Path file;
@@ -78,9 +80,9 @@ public final class AgentTokens {
                         loaded.put(type, secret);
                         if (!configured.getOrDefault(type, "").isEmpty()) {
                             log.warn(
-                                    "ignoring a token in the configuration because a "
-                                            + "token of the same type was set through the HTTP "
-                                            + "API; to use the configured token, set an empty "
+                                    "token set through the HTTP API overrides the token "
+                                            + "in the configuration; to remove the "
+                                            + "override, set an empty "
                                             + "token through the API: type={}",
                                     type);
                         }
@@ -89,9 +91,7 @@ public final class AgentTokens {
         overrides = Map.copyOf(loaded);
     }
 
-    /**
-     * Returns whether ACLs were enabled on the servers when this agent last learned their status.
-     */
+    /** Returns whether the servers have ACLs enabled, as last recorded by this agent. */
     public boolean isAclEnabled() {
         return Files.exists(aclMarker);
     }

@@ -17,10 +17,9 @@ public final class WatchLoop {
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /**
-     * The delay before a watch confirms a change that it sees right after an agent restart. The
-     * first result after a restart may differ from the saved state only because this node has not
-     * yet re-registered its services and checks. The watch therefore waits and repeats the query
-     * before it calls the handler.
+     * How long a watch waits if its first result after an agent restart shows a change. That result
+     * may differ from the saved state only because this node has not yet re-registered its services
+     * and checks. The watch therefore waits and repeats the query before it calls the handler.
      */
     private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 
@@ -143,9 +142,8 @@ public final class WatchLoop {
             throw new IOException("the response has no X-Consul-Index header");
         }
         long index = response.index().getAsLong();
-        return index == 0
-                ? 1
-                : index; // The index of the event list uses all 64 bits, so it may be negative.
+        // A negative index is valid, because the index of the event list uses all 64 bits.
+        return index == 0 ? 1 : index;
     }
 
     static Duration retryDelay(int failures) {

@@ -21,9 +21,10 @@ import registry.common.tls.ClientTls;
  * The runner for the watches in the agent configuration. Each watch runs on a virtual thread and
  * queries the agent's own HTTP API.
  *
- * <p>A new watch calls its handler with the current state, except that an event watch skips past
- * events. After a restart or reload, a handler is called only if the result has changed. A handler
- * failure is logged, and the handler is called again on the next change. This class is thread-safe.
+ * <p>A new watch calls its handler with the current state. A new event watch instead ignores the
+ * events that were fired before it started. After a restart or reload, a handler is called only if
+ * the result has changed. A handler failure is logged, and the handler is called again on the next
+ * change. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -61,8 +62,8 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     /**
-     * Returns the key of a watch in the store. It is a hash, so it does not reveal the watch's
-     * token.
+     * Returns the key of a watch in the {@link WatchStore}. The key is a hash of the definition, so
+     * it does not reveal the watch's ACL token.
      */
     private static String key(WatchDefinition definition) {
         return UUID.nameUUIDFromBytes(Json.write(definition)).toString();

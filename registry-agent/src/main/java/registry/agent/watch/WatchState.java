@@ -38,7 +38,7 @@ final class WatchState {
     private final boolean isEventWatch;
     private final Consumer<String> save;
 
-    /** The IDs of the events already seen, oldest first. */
+    /** The IDs of the most recently seen events, oldest first. */
     private final Set<String> eventIds = new LinkedHashSet<>();
 
     /**

@@ -406,7 +406,7 @@ class ConfigLoaderTest {
                 "{\"check\": {\"ttl\": \"1m\"}} | failed to parse f.json: check: Missing check name",
                 "{\"check\": {\"name\": \"a\", \"ttl\": 10}} | failed to parse f.json: check.ttl: 10, expected a duration string such as \"10s\"",
                 "{\"checks\": [{\"name\": \"a\", \"tcp\": \"x\", \"interval\": \"10\"}]} | failed to parse f.json: checks[0].interval: missing unit in duration \"10\", expected a number with a unit as in \"10s\" or \"1m30s\"",
-                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: checks of Windows services are not supported; remove the setting to start without it",
+                "{\"check\": {\"name\": \"a\", \"os_service\": \"x\", \"interval\": \"1s\"}} | failed to parse f.json: check.os_service: checks of Windows services are not supported; remove this setting to start the agent",
                 "{\"check\": {\"name\": \"a\", \"script\": \"x\", \"args\": [\"y\"], \"interval\": \"1s\"}} | failed to parse f.json: check: expected \"args\" or \"script\", not both",
                 "{\"server\": \"yes\"} | failed to parse f.json: server: \"yes\", expected true or false",
                 "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 to disable it",
@@ -600,7 +600,7 @@ class ConfigLoaderTest {
                 "{\"encrypt\": \"AAECAwQF\"} | encrypt has invalid key: key size must be 16, 24 or 32 bytes",
                 "{\"serf_lan_allowed_cidrs\": [\"10.0.0.0/40\"]} | serf_lan_allowed_cidrs: invalid CIDR address: 10.0.0.0/40",
                 "{\"encrypt\": \"no key\"} | encrypt has invalid key: illegal base64 data",
-                "{\"ports\": {\"http\": 8600}} | ports.dns and ports.http are both 8600",
+                "{\"ports\": {\"http\": 8600}} | ports.dns and ports.http are both 8600; they must use different ports",
                 "{\"ports\": {\"serf_lan\": 0}} | ports.serf_lan cannot be disabled, because other agents connect to this port",
                 "{\"retry_interval\": \"-1s\"} | retry_interval must be >= 0s, is -1s"
             })
@@ -653,7 +653,7 @@ class ConfigLoaderTest {
     void rejectsUnsupportedSecuritySettings(String file, String reason) {
         assertThat(sources.file("f.json", file).loadError())
                 .isEqualTo(
-                        "failed to parse f.json: %s; remove the setting to start without it"
+                        "failed to parse f.json: %s; remove this setting to start the agent"
                                 .formatted(reason));
     }
 
@@ -670,8 +670,8 @@ class ConfigLoaderTest {
                 "{\"acl_default_policy\": \"deny\", \"acl_master_token\": \"x\"} | acl.default_policy is set but ACLs are not enabled",
                 "{\"acl\": {\"enable_key_list_policy\": true}} | acl.enable_key_list_policy is set but ACLs are not enabled",
                 "{\"acl\": {\"tokens\": {\"master\": \"x\"}}} | acl.tokens.initial_management is set but ACLs are not enabled",
-                "{\"verify_incoming_https\": true} | verify_incoming_https is set, but HTTPS is disabled",
-                "{\"tls\": {\"https\": {\"verify_incoming\": true}}} | verify_incoming_https is set, but HTTPS is disabled",
+                "{\"verify_incoming_https\": true} | verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is disabled",
+                "{\"tls\": {\"https\": {\"verify_incoming\": true}}} | verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is disabled",
                 "{\"limits\": {\"request_limits\": {\"mode\": \"enforcing\"}}} | limits.request_limits.mode: request rate limiting is not supported"
             })
     void rejectsSecuritySettingsThatWouldHaveNoEffect(String file, String expectedError) {
@@ -808,7 +808,7 @@ class ConfigLoaderTest {
             value = {
                 "{\"ports\": {\"https\": 1}, \"verify_incoming_https\": true} | verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file",
                 "{\"ports\": {\"https\": 1}, \"tls\": {\"https\": {\"key_file\": \"/k\"}}} | cert_file and key_file must be set together",
-                "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500",
+                "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500; they must use different ports",
                 "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": Unix sockets are supported only for plain HTTP, in addresses.http"
             })
     void rejectsInvalidHttpsSettings(String file, String expectedError) {
@@ -827,8 +827,8 @@ class ConfigLoaderTest {
     }
 
     /**
-     * Each of these keys enables the web UI. They include {@code ui_dir}, which Consul required
-     * before 0.7, when it served the web UI from a directory.
+     * Each of these keys enables the web UI. The key {@code ui_dir} comes from old Consul versions,
+     * which served the web UI from a directory.
      */
     @ParameterizedTest
     @ValueSource(strings = {"ui_dir = \"/opt/ui\"", "ui_config { dir = \"/ui\" }", "ui = true"})

@@ -161,7 +161,9 @@ final class StubCatalog implements ServerClient {
         return List.of("far");
     }
 
-    /** Returns this same catalog for the known remote datacenter, and throws for any other. */
+    /**
+     * Returns this catalog for the remote datacenter {@code far}, and throws for any other name.
+     */
     @Override
     public ServerClient in(String datacenter) {
         if (datacenters().contains(datacenter)) {

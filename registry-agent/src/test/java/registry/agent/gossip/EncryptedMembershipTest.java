@@ -67,9 +67,8 @@ class EncryptedMembershipTest {
                 Keyring.of(new Keyring.Config(KEY_ONE, false, false, false, true, List.of()), null);
         try (var n1 = start(node("n1", first).with(lenient));
                 var n2 = start(node("n2", freePort(), first))) {
-            awaitAll(
-                    List.of(n1, n2),
-                    2); // This is the state of a cluster while encryption is being enabled.
+            // Only n1 has a key, as in a cluster where encryption is being enabled.
+            awaitAll(List.of(n1, n2), 2);
             assertThat(n1.keyring(KeyringOp.INSTALL, KEY_TWO, false).errors().get("n1"))
                     .startsWith("Keyring operations are disabled while");
             assertThat(n2.keyring(KeyringOp.LIST, "", false).errors())

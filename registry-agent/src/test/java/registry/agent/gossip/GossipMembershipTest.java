@@ -126,7 +126,7 @@ class GossipMembershipTest {
                     .sendMessage(
                             List.of(new InetSocketAddress(LOOPBACK, first)),
                             GossipMessage.of(null, 0, List.of(failureReport)));
-            // n3 receives the report and refutes it with a new version of its record.
+            // The failure report reaches n3, which refutes it with a new version of its record.
             await().atMost(20, TimeUnit.SECONDS)
                     .until(() ->
                             n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);

@@ -98,8 +98,8 @@ class MembershipProtocolTest {
     }
 
     /**
-     * The refutation arrives through a third member, because the suspect itself may be unreachable
-     * from this node.
+     * Verifies that a node accepts a refutation that another member forwards. The suspected member
+     * may be unable to reach the node directly.
      */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
@@ -139,8 +139,8 @@ class MembershipProtocolTest {
                 2,
                 new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
         protocol.step(10, new ProtocolEvent.ConnectionLost(other.socketAddress()));
-        // The first ping arrives right after the connection was lost. The member may have sent it
-        // earlier, so it does not prove that the member is still alive.
+        // The first ping arrives right after the connection was lost. The member may have sent this
+        // ping before the loss, so the ping does not prove that the member is still alive.
         assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
         assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
                 .anyMatch(output ->

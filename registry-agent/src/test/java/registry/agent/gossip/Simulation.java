@@ -39,7 +39,8 @@ final class Simulation {
 
     /**
      * The maximum number of addresses that a node contacts to join the cluster. These addresses
-     * take the place of a real agent's join addresses and saved member addresses.
+     * simulate both the configured join addresses and the member addresses that an agent saves on
+     * disk.
      */
     private static final int MAX_SEEDS = 10;
 
@@ -53,8 +54,8 @@ final class Simulation {
     private static final long REFUTATION_DELAY_MILLIS = 1_000;
 
     /**
-     * The minimum number of recent unanswered probes after which a node may mark a running member
-     * as failed while the network is losing packets.
+     * The minimum number of probes that excuses a false failure during packet loss. A node may mark
+     * a running member as failed if it sent that many probes in the last two seconds.
      */
     private static final int MIN_UNANSWERED_PROBES = 5;
 
@@ -100,7 +101,7 @@ final class Simulation {
         final boolean isServer;
         final Set<Machine> blockedSenders = new HashSet<>();
 
-        /** The offset of this host's wall clock from the simulated time. */
+        /** The offset of this host's wall clock from the simulated time, in milliseconds. */
         final long clockOffset = random.nextInt(1_000);
 
         @Nullable Process process;
@@ -647,18 +648,20 @@ final class Simulation {
     }
 
     /**
-     * Records a violation if the observer had no good reason to mark the running subject as failed.
-     * This is the case if the observer heard from the subject recently over a working link, or if
-     * most other nodes can reach the subject. The method body explains the exceptions.
+     * Checks an observer's decision to mark a running process, the subject, as failed. Records a
+     * violation if the observer heard from the subject recently over a working link, or if most
+     * other nodes can reach the subject. The method body explains the exceptions.
      */
     private void checkDetection(Process observer, Process subject) {
         Long last = observer.lastHeardAt.get(subject.id);
         if (last == null) {
-            // The observer relied on another member's report, which the subject will refute.
+            // The observer has never heard from the subject, so it relied on another member's
+            // failure report. The subject will refute that report.
             return;
         }
         if (now - Math.max(subject.resumed, healedAt) < REFUTATION_DELAY_MILLIS) {
-            // The subject was just frozen or partitioned, and its refutation is still in transit.
+            // The subject has only just resumed or the network has only just healed, so the
+            // subject's refutation may still be in transit.
             return;
         }
         long silent = now - last;
@@ -677,9 +680,9 @@ final class Simulation {
         if (now - observer.lastHeardAny > ISOLATION_THRESHOLD_MILLIS && isDeaf(observer.machine)) {
             return;
         }
-        // Count the other nodes that can reach the subject. Skip nodes that have just started,
-        // because the observer does not know them yet. Also skip nodes that have just resumed,
-        // because they have not responded yet.
+        // Count the other nodes that can reach both the subject and the observer. Skip nodes that
+        // have just started, because the observer does not know them yet. Also skip nodes that have
+        // just resumed, because they have not responded yet.
         int reachingCount = 0;
         int all = 0;
         for (Machine machine : machines.values()) {

@@ -27,7 +27,7 @@ import registry.api.ApiException;
 import registry.rpc.RouteFlag;
 import registry.server.config.AclConfig;
 
-/** Tests that the reads that a server handles directly on a Jetty selector thread never block. */
+/** Tests that in-memory reads never block. A server runs them on a Jetty selector thread. */
 class ImmediateRoutesTest {
     private static final List<String> BLOCKING_EVENTS =
             List.of(

@@ -173,7 +173,8 @@ class LimitsTest {
                 wires.add(wire);
                 wire.send(large);
                 // The request headers are incomplete, so the server normally keeps waiting. It
-                // responds only when the headers exceed its memory quota.
+                // responds only when the headers buffered across these connections exceed its
+                // memory quota.
                 wire.socket.setSoTimeout(200);
                 try {
                     status = wire.response().status();

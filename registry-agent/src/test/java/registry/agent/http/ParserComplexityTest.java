@@ -227,8 +227,8 @@ class ParserComplexityTest {
                 | IOException
                 | IllegalArgumentException
                 | HclParser.SyntaxException e) {
-            assertThat(e)
-                    .isNotNull(); // Most of the inputs are invalid. Only the parsing time matters.
+            // Most of the inputs are invalid. Only the parsing time matters.
+            assertThat(e).isNotNull();
         } catch (Exception e) {
             throw new IllegalStateException(e);
         }

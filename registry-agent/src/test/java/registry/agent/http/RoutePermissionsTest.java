@@ -385,7 +385,7 @@ class RoutePermissionsTest {
         String named =
                 Stream.of("agent", "event", "key", "node", "query", "service", "session")
                         // When a write permission is under test, also withhold service:write.
-                        // Deregistration accepts it as an alternative to node:write.
+                        // Otherwise it would allow a deregistration even without node:write.
                         .filter(each -> !need.endsWith("write") || !each.equals("service"))
                         .map(each -> each + "_prefix \"\" { policy = \"write\" }\n")
                         .collect(Collectors.joining());
@@ -569,7 +569,7 @@ class RoutePermissionsTest {
                 """
                 {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
                 """);
-        // Register the local alias target only after the alias checks that refer to it.
+        // Register the target service last, so that its alias checks are created before it exists.
         sendAsRoot(
                 "PUT",
                 "/v1/agent/service/register",
@@ -637,7 +637,8 @@ class RoutePermissionsTest {
         assertThat(send("unknown", "GET", self, "").status()).isEqualTo(500);
         int before = servers.resolutionCount.get();
         servers.cut(false);
-        // The token is resolved from scratch, because the default policy may have changed.
+        // After the outage, the agent resolves the token again, because the default policy may have
+        // changed.
         await().until(() -> servers.resolutionCount.get() > before);
         // Change the token's policy. The agent sees this change only if its blocking query for the
         // token has resumed.

@@ -57,7 +57,8 @@ class StreamedResponseTest {
     }
 
     /**
-     * The next request can arrive while the thread that wrote the response is still completing it.
+     * The next request on a connection can arrive before the server has finished its work on the
+     * previous, streamed response.
      */
     @Test
     void servesNextRequestImmediatelyAfterStream() throws IOException {

@@ -132,7 +132,8 @@ class RealServerTest {
         state.addService(service("last", "last"), false);
         int before = calls.get();
 
-        // Each external deregistration triggers a full sync.
+        // Deregistering a check directly in the catalog triggers a full sync. The sync must restore
+        // that check with one write and leave the other entries alone.
         for (int times = 1; times <= 2; times++) {
             server.write(
                     CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));

@@ -89,7 +89,7 @@ class AgentCacheTest {
         assertThat(cache.find(WEB)).isNotNull();
     }
 
-    /** Verifies that one client cannot evict the entries of all others. */
+    /** Verifies that one client cannot evict the entries of all other clients. */
     @Test
     void evictsLeastRecentlyUsedEntryOfLargestClient() {
         client = InetAddress.ofLiteral("10.0.0.1");

@@ -247,8 +247,8 @@ class WanDirectoryTest {
     }
 
     /**
-     * A query with {@code dc=any} must fail instead of returning no instances while a datacenter
-     * has not been discovered yet. That datacenter may have instances of the service.
+     * Until all datacenters have been discovered, a query with {@code dc=any} must fail instead of
+     * returning an empty result. An undiscovered datacenter may have instances of the service.
      */
     @Test
     void reportsUndiscoveredDatacenterAsMissing() throws Exception {

@@ -157,7 +157,7 @@ class WatchLoopTest {
         assertThat(next()).startsWith("3 ");
         await().until(() -> saved.size() == 1);
         stopWatch();
-        // While the agent is down, its node is missing from the result.
+        // The agent's node is missing from the first result after the restart.
         agent.set(4, 200, "[]");
         onSleep = () -> agent.set(5, 200, "[{\"Node\":\"a\",\"ModifyIndex\":5}]");
         run("{\"type\": \"nodes\"}");

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Renders the help texts of a program as its command reference in {@code docs/reference}. */
+/** Generates a program's command reference page in {@code docs/reference} from its help texts. */
 public record MarkdownReference(String program, CommandSpecs commands) {
     /** Returns the page, with the given Markdown paragraph below its title. */
     public String render(String introduction) {

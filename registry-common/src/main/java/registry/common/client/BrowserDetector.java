@@ -19,9 +19,10 @@ public final class BrowserDetector {
      *   <li>It has an {@code Origin} or {@code Sec-Fetch-Site} header.
      *   <li>Its {@code User-Agent} starts with {@code Mozilla/} and is not that of PowerShell. This
      *       test alone is not enough, because a web page can change the header.
-     *   <li>It has {@code Accept-Language} but no {@code Sec-Fetch-Mode}. Browsers always send
-     *       {@code Accept-Language}. They omit {@code Sec-Fetch-Mode} for insecure origins, and a
-     *       web page cannot add it. Node's {@code fetch} sends both headers, so it does not match.
+     *   <li>It has {@code Accept-Language} but no {@code Sec-Fetch-Mode}. Browsers send this
+     *       combination to insecure origins, and a web page cannot add {@code Sec-Fetch-Mode}. The
+     *       {@code fetch} function of Node.js sends both headers, so it does not count as a
+     *       browser.
      * </ul>
      *
      * @param headers returns the value of a header, or null if the header is missing

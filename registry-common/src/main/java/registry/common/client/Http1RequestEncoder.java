@@ -26,7 +26,7 @@ public final class Http1RequestEncoder {
      */
     public Http1RequestEncoder(String method, String target) throws ProtocolException {
         require(TOKEN, method, "invalid method \"" + printable(method) + '"');
-        require(TARGET, target, "can't write control character or blank in Request.URL");
+        require(TARGET, target, "request URL contains a space or a control character");
         text.append(method).append(' ').append(target).append(" HTTP/1.1\r\n");
     }
 

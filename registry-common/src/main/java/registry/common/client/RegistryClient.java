@@ -35,7 +35,7 @@ import registry.common.tls.ClientTls;
  * command.
  */
 public final class RegistryClient implements AutoCloseable {
-    /** How long a connection may be idle and still be reused. */
+    /** How long a connection may be idle and still be reused for a request that can be retried. */
     private static final long IDLE_TIMEOUT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
@@ -83,8 +83,8 @@ public final class RegistryClient implements AutoCloseable {
         }
 
         /**
-         * Returns the {@code X-Consul-Index} header, if present, as an unsigned number. The index
-         * of the event list uses all 64 bits.
+         * Returns the {@code X-Consul-Index} header, if present, as an unsigned number. It is
+         * unsigned because the index of {@code /v1/event/list} uses all 64 bits.
          */
         public OptionalLong index() {
             return header("X-Consul-Index").filter(text -> text.matches("[0-9]{1,20}")).stream()

@@ -57,15 +57,16 @@ public final class ClientQuota {
             new ClientQuota(Integer.MAX_VALUE, HALF_OF_CPUS);
 
     /**
-     * Limits the number of concurrent expensive reads, both in total and for each agent. All reads
-     * that arrive through the same agent share one per-client limit.
+     * Limits the number of concurrent expensive reads, both in total and for each agent. An agent's
+     * limit covers the reads of all of its clients.
      */
     public static final ClientQuota LONG_READS =
             new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
     /**
-     * Limits the number of blocking queries on the server RPC port. The per-client limit applies to
-     * each agent, and covers all queries that the agent forwards for its applications.
+     * Limits the number of pending reads, such as blocking queries, on the server RPC port. The
+     * per-client limit applies to each agent, and covers the reads that the agent forwards for its
+     * applications.
      */
     public static final ClientQuota RPC_READS =
             new ClientQuota(EIGHTH_OF_HEAP / BLOCKING_QUERY_BYTES, 12_000);
@@ -86,16 +87,16 @@ public final class ClientQuota {
             new ClientQuota(EIGHTH_OF_HEAP / COPIES_PER_WRITE, Integer.MAX_VALUE);
 
     /**
-     * Limits the total size of large Raft requests, in bytes. They have their own quota so that
-     * other requests cannot delay them.
+     * Limits the total size of large Raft requests, in bytes. This quota is separate from {@link
+     * #RPC_REQUESTS}, so that RPC requests cannot delay Raft requests.
      */
     public static final ClientQuota RAFT_REQUESTS =
             new ClientQuota(EIGHTH_OF_HEAP, Integer.MAX_VALUE);
 
     /**
-     * Limits the number of large responses that are being written on the server RPC port. The limit
-     * for one agent is 16, which is the number of large responses that {@link #HTTP_RESPONSES} lets
-     * that agent write to its own clients.
+     * Limits the number of large responses that are being written on the server RPC port. Each
+     * agent may receive 16 at a time. This matches {@link #HTTP_RESPONSES}, which lets an agent
+     * write a total of 16 large responses to its own clients at a time.
      */
     public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 

@@ -154,8 +154,8 @@ public final class FairScheduler {
 
     /**
      * Runs the periodic check. Pauses each client that has at least as many runnable threads as
-     * there are carriers, and admits the next batch of every other client. Returns the admitted
-     * tasks, which the caller must start.
+     * there are carrier threads. For all other clients, admits the next batch of queued tasks.
+     * Returns the admitted tasks, which the caller must start.
      */
     private synchronized List<Task> check() {
         var admitted = new ArrayList<Task>();

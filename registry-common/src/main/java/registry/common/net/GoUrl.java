@@ -43,9 +43,9 @@ public record GoUrl(
             Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
 
     /**
-     * Matches the password in a URL, even if the password contains an unescaped slash. Digits that
-     * are directly followed by a slash, as in {@code host:8500/path@x}, are taken to be a port and
-     * not the start of a password.
+     * The pattern that matches the password in a URL, even if the password contains an unescaped
+     * slash. Digits that are directly followed by a slash are treated as a port, not as the start
+     * of a password. For example, {@code host:8500/path@x} has no password.
      */
     private static final Pattern PASSWORD =
             Pattern.compile("(?s)^((?:[^/:]*://)?+[^/?#:]*:)(?:[^/?#]*|(?![0-9]+[/?#]).*)@");

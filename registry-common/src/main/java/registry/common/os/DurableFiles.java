@@ -21,7 +21,7 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * File utilities. They create directories and atomically replace files, using fsync so that the
+ * File utilities that create directories and atomically replace files. They use fsync so that the
  * changes survive a crash or a power failure. The class also has helpers that open files, delete
  * directory trees and format I/O errors.
  */
@@ -115,10 +115,9 @@ public final class DurableFiles {
     }
 
     /**
-     * Returns the reason for a failure, such as "permission denied". For a {@code
-     * FileSystemException}, the reason normally omits the file name. An {@code
-     * UncheckedIOException} is unwrapped and passed to {@code explain}, so the result may include
-     * the file name.
+     * Returns the reason for a failure, such as "permission denied". The reason normally omits the
+     * file name. For an {@code UncheckedIOException}, however, this method returns the result of
+     * {@link #explain} for the cause, which may include the file name.
      */
     public static String reason(Exception cause) {
         return switch (cause) {

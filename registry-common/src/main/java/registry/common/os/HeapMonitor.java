@@ -8,8 +8,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Measures the live data in the heap. Only a full collection gives an exact value, because objects
- * that were promoted since the last one may be garbage. All sizes are in bytes.
+ * Measures the live data in the heap. The value is exact only after a full collection, because
+ * objects that are promoted to the old generation later may be garbage. All sizes are in bytes.
  */
 public final class HeapMonitor {
     /**
@@ -64,7 +64,7 @@ public final class HeapMonitor {
         return PROCESS;
     }
 
-    /** A holder class that defers loading JMX, which takes 0.2 s of CPU time. */
+    /** A holder class that loads JMX on first use, because loading takes 0.2 s of CPU time. */
     private static final class Pool {
         static final MemoryPoolMXBean OLD =
                 ManagementFactory.getMemoryPoolMXBeans().stream()
@@ -83,9 +83,10 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns the size of the live data, as a percentage of {@link #max()}. The size is the one
-     * measured by the last full collection. If the current heap usage is below a quarter of {@code
-     * max()}, this method skips the lookup and returns 0.
+     * Returns the size of the live data, as a percentage of {@link #max()}. The size is the old
+     * generation's usage after the last full collection, or its current usage if that is lower. If
+     * the current heap usage is below a quarter of {@code max()}, this method skips the lookup and
+     * returns 0.
      */
     public int percent() {
         if (used.getAsLong() < max / 4) {

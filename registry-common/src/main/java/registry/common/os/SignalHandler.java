@@ -28,9 +28,10 @@ public final class SignalHandler {
     /**
      * A spare signal that the process does not otherwise use and that is ignored by default.
      *
-     * <p>This class needs it to handle a signal in {@link #LEFT_IGNORED}. The handler is
-     * temporarily installed for the spare signal, so that the JVM registers the handler with the
-     * kernel. That registration is then copied to the ignored signal with {@code sigaction}.
+     * <p>This class uses the spare signal to install a handler for a signal in {@link
+     * #LEFT_IGNORED}. The handler is temporarily installed for the spare signal, so that the JVM
+     * registers the handler with the kernel. That registration is then copied to the ignored signal
+     * with {@code sigaction}.
      */
     private static final String SPARE = "URG";
 

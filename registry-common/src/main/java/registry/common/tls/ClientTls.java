@@ -44,8 +44,8 @@ public final class ClientTls {
     private final TlsFiles files;
 
     /**
-     * The files to load. They equal {@code files}, except that the system's CAs are added if
-     * verification is enabled and no CA is configured.
+     * The configured TLS files, plus the system's CAs if verification is enabled and no CA is
+     * configured.
      */
     private final TlsFiles effectiveFiles;
 
@@ -97,8 +97,8 @@ public final class ClientTls {
                                         true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        // Without verification, old protocol versions stay enabled so that health checks can reach
-        // old appliances.
+        // If certificate verification is off, old TLS versions stay enabled so that health checks
+        // can reach old appliances.
         if (verify) {
             parameters.setProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
             parameters.setCipherSuites(CipherSuites.enabled(context, List.of()));

@@ -126,8 +126,8 @@ final class Pem {
     }
 
     /**
-     * Parses a SEC 1 key, {@code SEQUENCE { 1, private key, ... }}. The length of the key
-     * identifies the curve, because the JDK supports one curve per length.
+     * Parses a SEC 1 key, {@code SEQUENCE { 1, private key, ... }}. The length of the private key
+     * identifies the curve, because the JDK supports only one curve for each key length.
      */
     private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
         int offset = der[1] < 0 ? 7 : 6;

@@ -139,7 +139,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     /**
      * Loads the files.
      *
-     * @throws IOException if a file is invalid. The message names the setting and the file.
+     * @throws IOException if TLS is not available, or if a file is invalid. For an invalid file,
+     *     the message names the setting and the file.
      */
     public Loaded load(Trust trust) throws IOException {
         try {

@@ -40,8 +40,8 @@ class AsyncLogStreamTest {
     private final AsyncLogStream output = new AsyncLogStream(sink, this::reportDropped);
 
     /**
-     * Records the number of dropped lines and logs a line about them, as a logger would. That line
-     * must not be dropped.
+     * Records the number of dropped lines, and writes one line to simulate a warning about them.
+     * The stream must not drop this warning.
      */
     private void reportDropped(long count) {
         dropped.addAndGet(count);

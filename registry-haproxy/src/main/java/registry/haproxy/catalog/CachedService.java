@@ -46,9 +46,9 @@ final class CachedService {
     /**
      * How long the last instances of a service are still served after they are deregistered.
      *
-     * <p>The same duration determines which instances count as the last ones. A mass deregistration
-     * usually spans several responses, so all instances that disappeared within this duration
-     * before the service became empty are included.
+     * <p>The last instances are those that were seen within the same duration before the service
+     * became empty. The final response alone is not enough, because a mass deregistration usually
+     * spans several responses.
      */
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -69,7 +69,7 @@ final class CachedService {
     final String query;
 
     /**
-     * The service configuration from the most recent lookup of this entry in {@code DesiredState},
+     * The service configuration that {@code DesiredState} most recently used to look up this entry,
      * or null before the first lookup.
      */
     @Nullable ServiceConfig service;
@@ -100,8 +100,8 @@ final class CachedService {
     }
 
     /**
-     * Updates the instances from a health response. Returns true if this is the first response that
-     * this entry has received. Instances that were restored from disk do not count as a response.
+     * Updates the instances from a health response. Returns true for the first response for this
+     * service, even if its instances had already been restored from disk.
      */
     boolean applyResponse(HealthResponse response, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
@@ -202,18 +202,19 @@ final class CachedService {
     }
 
     /**
-     * Returns the last known instances. Unlike {@code instances}, this method does not apply the
-     * drain time, the {@code on_empty} time or the deregistration grace period.
+     * Returns the last known instances. Unlike {@link #instances}, this method still returns an
+     * instance after the drain time, the {@code on_empty} time or the deregistration grace period
+     * has passed.
      */
     List<DesiredServer> lastGood() {
         return lastGood;
     }
 
     /**
-     * Returns the instances to serve, excluding those whose drain time has passed. The list is
-     * empty if the service has had no healthy or draining instance for its {@code on_empty} time,
-     * or if the deregistration grace period has passed. Returns an empty optional if the instances
-     * are not known yet.
+     * Returns the instances to serve, or an empty optional if they are not known yet. Instances
+     * whose drain time has passed are excluded. The list is empty if the service has had no healthy
+     * or draining instance for its {@code on_empty} time. It is also empty if the last instances
+     * were deregistered and {@link #DEREGISTRATION_GRACE_PERIOD} has passed.
      */
     Optional<List<DesiredServer>> instances(ServiceConfig service, Instant now) {
         if (!isKnown()) {
@@ -256,8 +257,8 @@ final class CachedService {
         boolean stale = !instances.isEmpty() && (emptySince != null || lastResponseAt == null);
         String reason =
                 error == null && stale && index == DATA_LOST_INDEX
-                        ? "the registry may have lost data: it returned no instances, and its "
-                                + "index went backward"
+                        ? "the registry may have lost data: the query returned no healthy "
+                                + "instances, and X-Consul-Index went backward"
                         : error;
         return new DesiredState.View(instances, skipped, lastResponseAt, reason, stale);
     }

@@ -164,7 +164,10 @@ public final class DesiredState {
         return cached == null ? Map.of() : cached.resolved;
     }
 
-    /** Stores the addresses of the service's host names, unless the thread is interrupted. */
+    /**
+     * Stores the resolved addresses of the service's host names. Does nothing if the calling thread
+     * is interrupted, because an interrupt means that the watch was stopped.
+     */
     synchronized void setResolved(ServiceConfig service, Map<String, InetAddress> addresses) {
         if (!Thread.currentThread().isInterrupted()) {
             entryForUpdate(service).resolved = addresses;
@@ -244,8 +247,8 @@ public final class DesiredState {
 
     /**
      * Returns the cache entry for the service. If there is no entry, or the entry was created for a
-     * different query, this method returns a new, empty entry and does not store it. It never
-     * replaces the stored entry, because the caller may be using an outdated configuration.
+     * different query, this method returns a new, empty entry and does not store it. The stored
+     * entry is kept, because the caller may be using an outdated configuration.
      */
     @GuardedBy("this")
     private CachedService entryFor(ServiceConfig service) {

@@ -93,8 +93,8 @@ public record HealthResponse(
     }
 
     /**
-     * Classifies the entries of a health response as instances to serve, failing instances,
-     * unselected instances or skipped instances.
+     * Classifies the entries of a health response. An instance can be served, failing its checks,
+     * excluded by the service's {@code meta} selector, or skipped as unusable.
      *
      * @param resolved the IP address of each host name that has been resolved
      */
@@ -133,7 +133,7 @@ public record HealthResponse(
             }
         }
         // The order of entries is unspecified. Sort them so that the same instances always produce
-        // the same file.
+        // the same HAProxy configuration file.
         List<DesiredServer> sorted = new ArrayList<>(instances.values());
         sorted.sort(
                 Comparator.comparing(DesiredServer::name)
@@ -192,8 +192,8 @@ public record HealthResponse(
     }
 
     /**
-     * Returns a copy of this response in which {@link #unselected} also contains the address of
-     * every instance in {@code all}, except for the instances that {@code all} lists as skipped.
+     * Returns a copy of this response with the addresses of the instances in {@code all} added to
+     * {@link #unselected}. Instances that {@code all} lists as skipped are not added.
      *
      * @param all the response to the same query without the service's selectors
      */

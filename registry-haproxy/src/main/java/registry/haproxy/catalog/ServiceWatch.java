@@ -171,7 +171,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (!response.isOk()) {
             throw new IOException("status " + response.status() + ": " + response.text().strip());
         }
-        // Without an index, the next query would not block and this would become a busy loop.
+        // Without an index, the next query would not block, and the watch would busy-loop.
         long responseIndex =
                 response.index()
                         .orElseThrow(

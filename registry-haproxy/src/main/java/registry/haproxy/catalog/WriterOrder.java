@@ -27,9 +27,9 @@ final class WriterOrder {
         // Consul does not report PassingIndex, so fall back to the index at which the instance was
         // registered.
         long index = entry.path("PassingIndex").asLong(instance.path("CreateIndex").asLong());
-        // The response does not show when the instance started to match the selectors, so use the
-        // highest index at which that could have happened. For selectors on the service, this is
-        // the service's ModifyIndex. For selectors on the node, it is the node's ModifyIndex.
+        // The response does not show when the instance started to match the configured tags,
+        // metadata or filter. Assume the latest possible index, which is the ModifyIndex of the
+        // service or node that these settings test.
         boolean hasFilter = service.filter() != null;
         if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
             index = Math.max(index, instance.path("ModifyIndex").asLong());

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
  * The directives that apply to a {@code backend} or {@code listen} section, without comments and
  * with single spaces between words.
  *
- * @param inherited the lines of its {@code defaults} section
+ * @param inherited the lines that the section inherits from {@code defaults}
  * @param declared the lines of the section itself
  */
 public record BackendSection(List<String> inherited, List<String> declared) {

@@ -260,7 +260,7 @@ public final class ConfigReader {
                 document.addError(
                         path,
                         "a service with bind cannot have the same name as a frontend; rename the "
-                                + "service or frontends."
+                                + "service or the frontend "
                                 + service.key());
             }
             checkUnique(owners, path, "bind", service.bind());

@@ -154,7 +154,7 @@ public record ConfigTemplate(String text) {
                 }
                 yield word.equals("backend") || section.endsWith(" " + key)
                         ? null
-                        : "@servers %s is in section \"%s\", but the section name must match the service key"
+                        : "@servers %s is in section \"%s\", but the section name must be the same as the argument of @servers"
                                 .formatted(LogSanitizer.of(key), section);
             }
             default ->
@@ -165,7 +165,7 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a copy of the template that has a directive for all frontends and backends. If
+     * Returns a copy of the template with the missing frontend and backend directives added. If
      * {@code @frontends} is missing, it is appended. A {@code @backend} directive is appended for
      * each given service that has neither a {@code @backend} nor a {@code @servers} directive.
      */

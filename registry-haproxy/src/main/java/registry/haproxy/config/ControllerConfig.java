@@ -187,8 +187,8 @@ public record ControllerConfig(
      */
     public record Route(String frontend, List<String> hosts, List<String> paths) {
         /**
-         * Returns the map file key of each combination of host and path. Keys end in a slash, so
-         * that a prefix matches only whole path segments.
+         * Returns the keys for HAProxy's map file, one for each combination of host and path. Keys
+         * end in a slash, so that a prefix matches only whole path segments.
          */
         public List<String> keys() {
             List<String> keys = new ArrayList<>();

@@ -8,8 +8,8 @@ import java.util.regex.Pattern;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
- * Reports settings that are valid on their own but have no effect in combination with others. It
- * examines the file as written, so a default value is never reported.
+ * Reports settings that are valid on their own but have no effect in combination with others. This
+ * class examines the file as written, so a default value is never reported.
  */
 final class IneffectiveSettings {
     /** The values that {@code single_writer} sets. A file may repeat them but not change them. */
@@ -130,7 +130,7 @@ final class IneffectiveSettings {
         if (frontend.lines("bind").isEmpty()) {
             reject(
                     frontend,
-                    "registry-haproxy does not generate a frontend that has no \"bind\"; configure this frontend in the template instead",
+                    "registry-haproxy generates this frontend only if \"bind\" is set; set \"bind\", or configure the frontend in the template",
                     "tls",
                     "default",
                     "frontend");
@@ -213,7 +213,7 @@ final class IneffectiveSettings {
         if (!service.values().path("hostnames").asBoolean()) {
             reject(
                     service,
-                    "host names are only resolved with \"hostnames: true\"",
+                    "host names are not resolved unless \"hostnames\" is true",
                     "resolve_interval");
         }
     }
@@ -223,7 +223,7 @@ final class IneffectiveSettings {
         if (List.of(options.split(" ")).contains("agent-check")) {
             reject(
                     service,
-                    "the server option agent-check lets each instance report its own weight",
+                    "with the server option agent-check, each instance reports its own weight",
                     "split",
                     "weights");
         }
@@ -284,7 +284,7 @@ final class IneffectiveSettings {
         if (service.text("datacenter").equals("any")) {
             document.addError(
                     service.child("datacenter").path(),
-                    "expected the name of a datacenter: single_writer cannot be used with \"any\", because two HAProxy instances might choose different writers");
+                    "single_writer cannot be used with \"any\", because two HAProxy instances might choose different writers; name a specific datacenter");
         }
     }
 

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
-/** Converts services to and from JSON, with the keys of the configuration file. */
+/** Converts services to and from JSON, using the same key names as the configuration file. */
 public final class StoredServices {
     private StoredServices() {}
 

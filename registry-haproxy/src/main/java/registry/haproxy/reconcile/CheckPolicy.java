@@ -54,8 +54,8 @@ record CheckPolicy(
         IMMEDIATE,
         AFTER_CHECK,
         /**
-         * The server receives traffic after its check passes. If the backend has no other usable
-         * server, it receives traffic immediately.
+         * The server receives traffic after its check passes. The server does not wait for the
+         * check if it is the only usable server in the backend.
          */
         AFTER_CHECK_UNLESS_ALONE;
 
@@ -90,7 +90,8 @@ record CheckPolicy(
         boolean isProtocolCheck = check.type() == CheckType.HTTP || !section.checkLines().isEmpty();
         Duration timeout = check.timeout();
         if (timeout == null && isProtocolCheck && !section.has("timeout check")) {
-            // Without "timeout check", HAProxy waits for a response for one whole interval.
+            // Without "timeout check", HAProxy uses the check interval as the timeout. Do the same,
+            // but allow at least TIMEOUT.
             Duration interval =
                     Optional.ofNullable(check.interval())
                             .or(() -> interval(userOptions))

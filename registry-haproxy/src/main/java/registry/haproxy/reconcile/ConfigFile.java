@@ -112,7 +112,8 @@ public final class ConfigFile {
 
     /**
      * Renders {@code config} in a temporary directory and validates it with {@code haproxy -c},
-     * without changing any file that is in use. Blocks until HAProxy exits.
+     * without changing any file that is in use. Blocks until HAProxy exits or the validation times
+     * out.
      *
      * @return the error, or null if the configuration is valid or HAProxy cannot be run
      */
@@ -260,7 +261,7 @@ public final class ConfigFile {
                 // messages about the server state file, because they do not describe a problem in
                 // the configuration.
                 .filter(line -> !line.matches(".*( found in configuration| server state file ).*"))
-                // Loading the saved state logs a message for each server that is not up.
+                // Skip the message that HAProxy logs for each server whose saved state is not up.
                 .filter(line -> !line.matches(".* Server \\S+/\\S+ (is|remains|enters) .*"))
                 .map(line -> explain(line, candidate, text));
     }

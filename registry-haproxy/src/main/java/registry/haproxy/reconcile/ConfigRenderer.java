@@ -37,7 +37,7 @@ import registry.haproxy.runtime.HaproxyVersion;
  * request, even if it restarts while the controller is down. Not thread-safe.
  */
 public final class ConfigRenderer {
-    /** The start of every generated file. */
+    /** The text at the start of every generated HAProxy configuration file. */
     static final String HEADER_PREFIX = "# Written by registry-haproxy";
 
     /**
@@ -212,7 +212,10 @@ public final class ConfigRenderer {
         return section(service.key()).last(keyword).orElse("");
     }
 
-    /** Returns whether HAProxy fails to start if loading the configuration causes a warning. */
+    /**
+     * Returns whether the configuration sets {@code zero-warning}, which makes HAProxy treat
+     * configuration warnings as errors.
+     */
     boolean forbidsWarnings() {
         return forbidsWarnings;
     }
@@ -244,8 +247,8 @@ public final class ConfigRenderer {
             slots.forEach(
                     (key, count) -> empty.put(key, Collections.nCopies(count, Optional.empty())));
             var text = new StringBuilder(render(0, empty));
-            // Hash the server options separately. The text above has no server lines for services
-            // with dynamic servers, so it lacks their options.
+            // Include the server options in the hash. The rendered text does not contain them for
+            // services with dynamic servers, because those services have no server lines.
             services.values().forEach(service -> text.append(options(service)));
             byte[] bytes = text.toString().getBytes(StandardCharsets.UTF_8);
             version = Math.max(1, Long.parseLong(Sha256.hex(bytes, 5), 16)) << 8;
@@ -397,9 +400,9 @@ public final class ConfigRenderer {
         HaproxyConfig haproxy = config.haproxy();
         if (haproxy.maxConnections() != null) {
             addUnlessSet(out, "maxconn", "maxconn " + haproxy.maxConnections());
-            // HAProxy's estimate of the file descriptors it needs includes one for each unused
-            // slot. If the estimate exceeds the process's limit, "no strict-limits" makes HAProxy
-            // log a warning instead of exiting.
+            // When HAProxy estimates how many file descriptors it needs, it counts one for each
+            // unused server slot. If the estimate exceeds the process's limit, "no strict-limits"
+            // makes HAProxy log a warning instead of exiting.
             addUnlessSet(out, "(no )?strict-limits", "no strict-limits");
         }
         AdminSocket.missing(haproxy.socket(), global)
@@ -453,8 +456,9 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Writes a shared frontend. It routes by the longest matching path prefix, trying the exact
-     * host first, then the wildcard for its parent domain, and then any host.
+     * Writes a shared frontend. The frontend first tries the routes for the request's exact host,
+     * then those for the wildcard of its parent domain, and then those for any host. Within each
+     * group, the longest matching path prefix wins.
      */
     private void sharedFrontend(StringBuilder out, FrontendConfig shared) {
         String mapLookup =
@@ -497,8 +501,7 @@ public final class ConfigRenderer {
     /**
      * Writes the header of a frontend. If {@code key} is also the key of a service, the frontend is
      * named {@code key:in}, because HAProxy 3.3 rejects a frontend with the same name as a backend.
-     * That name cannot collide with a configured key, because configured keys cannot contain a
-     * colon.
+     * A configured key cannot contain a colon, so it never collides with {@code key:in}.
      */
     private void frontend(StringBuilder out, String key, Mode mode) {
         String name = services.containsKey(key) ? key + ":in" : key;

@@ -31,8 +31,8 @@ final class ConfigUpdater {
      *
      * @param inputs the inputs from which {@code desired} was rendered
      * @param running the configuration that HAProxy is running, rendered with the current servers.
-     *     It is written instead of {@code desired} while {@code desired} is rejected. Null if there
-     *     is no rejection or the running configuration is unknown.
+     *     It is written to disk for as long as {@code desired} is rejected. Null if there is no
+     *     rejection or the running configuration is unknown.
      */
     private record Target(
             Inputs inputs, RenderedConfig desired, @Nullable RenderedConfig running) {}
@@ -45,8 +45,8 @@ final class ConfigUpdater {
     private volatile @Nullable Target target;
 
     /**
-     * The target of the last completed call of {@link Reloader#step}, or null if no call has
-     * completed yet.
+     * The configuration that was passed to the last completed {@link Reloader#step} call, or null
+     * if no call has completed yet.
      */
     private volatile @Nullable Target written;
 
@@ -60,8 +60,8 @@ final class ConfigUpdater {
 
     /**
      * The inputs of the most recent desired configuration that HAProxy has loaded, or null if there
-     * is none yet. They are used to keep the files up to date while a newer configuration is
-     * rejected.
+     * is none yet. While HAProxy rejects a newer configuration, the files are rendered from these
+     * inputs instead.
      */
     private @Nullable Inputs loadedInputs;
 
@@ -79,7 +79,8 @@ final class ConfigUpdater {
     }
 
     /**
-     * Writes the files for an HAProxy that is not running. Blocks until they are written.
+     * Writes the files that HAProxy needs to start. Call this only while HAProxy is not running.
+     * Blocks until the files are written.
      *
      * @param complete whether the instances of all services are known
      */
@@ -90,9 +91,10 @@ final class ConfigUpdater {
     }
 
     /**
-     * Renders the files for a running HAProxy, and schedules a write if they have changed.
+     * Renders the configuration files while HAProxy is running, and schedules a write if they have
+     * changed.
      *
-     * @param loaded the version that HAProxy runs
+     * @param loaded the configuration version that HAProxy has loaded
      */
     void update(
             ConfigRenderer renderer, long version, long loaded, Map<String, List<Slot>> actual) {
@@ -133,7 +135,7 @@ final class ConfigUpdater {
                         done.inputs().assignments().get(service.key()));
     }
 
-    /** Returns the error of the last step, or null if it succeeded. */
+    /** Returns the error of the background task's last completed run, or null if it succeeded. */
     @Nullable String failure() {
         return task.failure();
     }

@@ -42,7 +42,7 @@ final class OldWorkers {
 
     /** An instance to which an old worker may have connections. */
     private static final class Tracked {
-        /** The instance's service, as last configured. */
+        /** The most recent configuration of the service to which the instance belongs. */
         ServiceConfig service;
 
         /**
@@ -52,8 +52,8 @@ final class OldWorkers {
         @Nullable Long leftAt;
 
         /**
-         * The PID that the current worker had when the old workers' connections to this instance
-         * were closed, or 0 if they have not been closed.
+         * The PID of the worker that was current when the old workers' connections to this instance
+         * were closed. It is 0 if the connections have not been closed.
          */
         long closedWorkerPid;
 
@@ -71,7 +71,8 @@ final class OldWorkers {
     }
 
     /**
-     * Closes the connections that old workers still have to drained or failed instances.
+     * Closes the remaining connections from old workers to instances that have finished draining or
+     * have failed.
      *
      * @param worker the PID of the current worker
      * @param current all servers of the current worker, by backend

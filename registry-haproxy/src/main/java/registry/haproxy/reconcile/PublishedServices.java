@@ -65,13 +65,13 @@ public final class PublishedServices implements Runnable {
 
     /**
      * The tags of each service that matches a publish rule, by service name. The map keeps
-     * insertion order, so an existing service takes precedence if a newer one needs the same host
-     * name under the same rule.
+     * insertion order. If a rule gives two services the same host name, the service that was added
+     * first keeps it.
      */
     @GuardedBy("this")
     private final Map<String, Set<String>> listed = new LinkedHashMap<>();
 
-    /** The validation errors of the services that HAProxy rejected, by name. */
+    /** The {@code haproxy -c} error for each service that HAProxy rejected, by service name. */
     @GuardedBy("this")
     private final Map<String, String> rejected = new HashMap<>();
 
@@ -198,8 +198,8 @@ public final class PublishedServices implements Runnable {
 
     /**
      * Reorders the services if there are more than {@code MAX_SERVICES}, so that new services
-     * cannot displace existing ones. Services that are not listed yet and match a publish rule are
-     * moved to the end, in order of their creation index.
+     * cannot displace existing ones. Services that match a publish rule but are not yet in {@code
+     * listed} are moved to the end, oldest first.
      */
     private JsonNode oldestFirst(RegistryClient client, JsonNode services)
             throws IOException, InterruptedException {
@@ -255,7 +255,8 @@ public final class PublishedServices implements Runnable {
                 current.put(service.getKey(), tags);
             }
         }
-        // A deregistered service keeps its backend until a reload is needed for another reason.
+        // Ignore an update that only removes services, so that a deregistration does not cause a
+        // reload. The unused backends are removed with the next update that is applied.
         if (listed.entrySet().containsAll(current.entrySet())
                 && effectiveConfig.unpublishedServices().isEmpty()) {
             return;
@@ -327,8 +328,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns the configuration with a service added for each listed name that matches a publish
-     * rule.
+     * Returns the configuration, extended with the catalog services that match a publish rule. A
+     * service is skipped if it cannot be published, for example because its host name is already in
+     * use.
      *
      * @param listed the tags of each service in the catalog, by name
      * @param rejected the validation errors of the services that must not be added, by name
@@ -358,10 +360,11 @@ public final class PublishedServices implements Runnable {
                     error = "host name is already used by " + owner;
                 } else if (publishedCount >= MAX_SERVICES) {
                     error =
-                            "more than "
+                            "the publish rule for the tag "
+                                    + text(rule, "tag")
+                                    + " has reached its limit of "
                                     + MAX_SERVICES
-                                    + " services have the tag "
-                                    + text(rule, "tag");
+                                    + " services";
                 }
                 if (error == null) {
                     List<ServiceConfig> published = services(rule, name, keys);

@@ -58,9 +58,9 @@ import registry.haproxy.runtime.Statistics;
  *       registry, because its first responses determine the number of slots.
  *   <li>Connect to the current worker. If that fails, write the configuration files, start HAProxy
  *       if the controller supervises it, and continue with step 8.
- *   <li>Read the servers: all of them if a poll is due or the worker has changed, and otherwise
- *       only those of the changed services. While the loop is idle, an unchanged fingerprint of the
- *       servers skips steps 4 to 6.
+ *   <li>Read HAProxy's servers. Read all of them in a full pass, if a poll is due, or if the worker
+ *       has changed. Otherwise, read only those of the changed services. If the loop is idle and
+ *       the servers are unchanged, steps 4 to 6 are usually skipped.
  *   <li>Compute a {@link SlotPlan} for each backend and send its commands. If a backend has too few
  *       slots, increase their number, which changes the structure. If HAProxy keeps rejecting a
  *       command, force a reload.
@@ -84,12 +84,13 @@ import registry.haproxy.runtime.Statistics;
 public final class Reconciler implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
-    /** How long before a certificate expires the controller starts to warn about it. */
+    /** The controller warns about certificates that expire within this period. */
     private static final Duration CERTIFICATE_WARNING_PERIOD = Duration.ofDays(2);
 
     /**
-     * Extra time for which the reconciler stays active after a server's timer should have expired.
-     * It covers the rounding of HAProxy's timestamps and the delay before a slot is freed.
+     * The extra time for which the reconciler stays active after a server's drain time and connect
+     * timeout have passed. The margin covers the rounding of HAProxy's timestamps and the delay
+     * before a slot is freed.
      */
     private static final long TIMER_MARGIN_SECONDS = 5;
 
@@ -125,8 +126,9 @@ public final class Reconciler implements Runnable {
     private Map<String, List<Slot>> lastServers = Map.of();
 
     /**
-     * A counter that is incremented to force a reload when the structure is unchanged. Its low byte
-     * becomes the low byte of {@code desiredVersion}.
+     * A counter that is incremented to force a reload when the structure of the HAProxy
+     * configuration has not changed. The counter's low byte becomes the low byte of {@code
+     * desiredVersion}.
      */
     private long forcedReloads;
 
@@ -208,9 +210,9 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Waits for the pending background writes of HAProxy's files, the cached instances and the
-     * status report. Each of the three tasks is interrupted if it does not finish within four
-     * seconds. Call this after {@link #run} has returned.
+     * Waits for the three background tasks that write HAProxy's files, the cached instances and the
+     * status report. Each task is interrupted if it does not finish within four seconds. Call this
+     * after {@link #run} has returned.
      */
     public void finishWrites() throws InterruptedException {
         configUpdater.finish();
@@ -313,8 +315,8 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Runs steps 2 to 7 of the class comment and schedules the next pass. Returns true if HAProxy
-     * is running and no server needed a change.
+     * Runs steps 2 to 7 of a pass, as listed in the class comment, and schedules the next pass.
+     * Returns true if HAProxy is running and no server needed a change.
      */
     private boolean syncWorker(Set<String> dirty, boolean full, List<String> problems)
             throws IOException {
@@ -524,7 +526,8 @@ public final class Reconciler implements Runnable {
 
     /**
      * Checks for problems that affect clients even when the servers are in sync: failed requests,
-     * expiring or changed certificates, and connection limits.
+     * expiring or changed certificates, connection limits, and frontends that do not accept
+     * connections.
      */
     private void checkHealth(Session session, List<String> problems) throws IOException {
         long startNanos = System.nanoTime();
@@ -543,12 +546,13 @@ public final class Reconciler implements Runnable {
             recordOutage(
                     problems,
                     ("HAProxy has reached its connection limit with %d open connections; increase "
-                                    + "haproxy.max_connections, or the global maxconn if you set it")
+                                    + "haproxy.max_connections or, if you set maxconn in HAProxy's "
+                                    + "global section, increase that value")
                             .formatted(open));
         }
         if (!reloader.isPending()) {
-            // During a reload, this session may belong to the old worker, whose frontends are
-            // stopped.
+            // Skip this check during a reload, because the session may belong to the old worker,
+            // whose frontends are stopped.
             Statistics.closedFrontends(session).forEach(message -> recordOutage(problems, message));
         }
     }
@@ -654,8 +658,8 @@ public final class Reconciler implements Runnable {
                 if (loadedVersion == desiredVersion) {
                     forceReload(
                             service.key()
-                                    + ": no unused server slots remain, and \"http-reuse never\" prevents "
-                                    + "reassigning slots before HAProxy 3.2");
+                                    + ": no unused server slots remain; with \"http-reuse never\", "
+                                    + "reusing a slot requires HAProxy 3.2 or later");
                 }
             } else if (!slotLayout.grow(service, slots.size())) {
                 int unplacedCount = plan.unplaced().size();
@@ -700,13 +704,13 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Forces a reload even though the structure of the configuration is unchanged. It does so by
-     * changing the low byte of the desired version.
+     * Forces a reload even though the structure of the configuration is unchanged. Changing the low
+     * byte of {@code desiredVersion} makes the loaded configuration appear outdated.
      */
     private void forceReload(String reason) {
         LOG.info("scheduled HAProxy reload: reason=\"{}\"", reason);
-        // Use a new version even if a reload is in progress, because that reload may already have
-        // read the files.
+        // Choose a new version even if a reload is in progress, because HAProxy may already have
+        // read the configuration files for that reload.
         do {
             forcedReloads++;
         } while ((forcedReloads & 0xff) == (loadedVersion & 0xff));

@@ -43,7 +43,8 @@ public final class Reloader {
     private static final Duration MIN_RELOAD_INTERVAL = Duration.ofSeconds(2);
     private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration SEND_RETRY_DELAY = Duration.ofMillis(300);
-    // The master does not respond while it loads its files, which is slow with many certificates.
+    // This timeout is long because loading a configuration with many certificates is slow. The
+    // HAProxy master does not respond while it loads the configuration.
     private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(2);
     private static final int MAX_ATTEMPTS = 3;
     private static final Duration MIN_RETRY_DELAY = Duration.ofSeconds(30);
@@ -70,7 +71,10 @@ public final class Reloader {
     @GuardedBy("this")
     private long worker;
 
-    /** The version that has passed {@code haproxy -c} and is waiting for its reload; 0 for none. */
+    /**
+     * The configuration version that has passed {@code haproxy -c} and is waiting to be loaded, or
+     * 0 if there is none.
+     */
     @GuardedBy("this")
     private long validated;
 
@@ -84,7 +88,7 @@ public final class Reloader {
             int attempts) {}
 
     /**
-     * A configuration that failed and is not retried before {@code retryAt}.
+     * A configuration that could not be applied. It is not retried before {@code retryAt}.
      *
      * @param version the rejected version, or 0 to reject all versions. All versions are rejected
      *     after HAProxy fails to load a configuration, because the cause, such as a port in use,
@@ -142,8 +146,9 @@ public final class Reloader {
 
     /**
      * Writes the files for an HAProxy that is not running. If the instances of some services are
-     * still unknown, an existing file with the same version is kept. The existing file is also kept
-     * if the new configuration is rejected, or if HAProxy may still be loading a pending reload.
+     * still unknown, an existing configuration file is kept if it has the same version as
+     * {@code config}. The existing file is also kept if the new configuration is rejected, or if
+     * HAProxy may still be loading a pending reload.
      *
      * @param complete whether the instances of all services are known
      */
@@ -200,7 +205,8 @@ public final class Reloader {
             throws IOException {
         long pid = session.info("Pid");
         if (worker != 0 && worker != pid) {
-            // After any reload, the old worker needs time to hand over its stick tables.
+            // A new PID means that HAProxy was reloaded, possibly by an operator. Delay the next
+            // reload, so that the old worker has time to transfer its stick tables.
             lastReload = nanoTime.getAsLong();
         }
         worker = pid;
@@ -355,8 +361,8 @@ public final class Reloader {
 
     /**
      * Returns the retry delay after a failed load. The delay doubles after each failure, up to one
-     * hour. Retries are disruptive: while HAProxy tries for two seconds to bind a port that is in
-     * use, it accepts no connections on any other port.
+     * hour. Retries are disruptive if a port is in use. HAProxy then tries to bind that port for
+     * two seconds, and meanwhile accepts no connections on its other ports.
      */
     private Duration nextBackoffDelay() {
         Rejected last = rejected;

@@ -46,6 +46,8 @@ import registry.haproxy.runtime.MasterCli;
  *   <li>The removed service is then dropped as soon as no old worker can have an idle client left.
  * </ol>
  *
+ * <p>A service is dropped immediately if it has no known instances and no service has taken over.
+ *
  * <p>The list of services is stored in the data directory, so that a removal is also detected
  * across a restart. Thread-safe.
  */
@@ -90,7 +92,8 @@ public final class RemovedServices implements Runnable {
      * directory.
      *
      * @param master the master CLI, or null if HAProxy has no master socket
-     * @param onChange receives each configuration with the draining services added
+     * @param onChange receives each new configuration, extended with the removed services that are
+     *     still draining
      */
     public RemovedServices(
             ControllerConfig config,
@@ -135,7 +138,7 @@ public final class RemovedServices implements Runnable {
         } catch (IOException e) {
             LOG.warn(
                     "failed to keep the backends of removed services in the HAProxy "
-                            + "configuration, removing them without draining: error=\"{}\"",
+                            + "configuration; these backends will not be drained: error=\"{}\"",
                     DurableFiles.explain(e));
             serve(List.of());
         }
@@ -174,8 +177,8 @@ public final class RemovedServices implements Runnable {
     }
 
     /**
-     * Returns the key of the HTTP service that has taken over all addresses and routes of a removed
-     * HTTP service, or empty if there is none.
+     * Returns the key of the HTTP service that has taken over all bind addresses and routes of a
+     * removed HTTP service, or empty if there is none.
      */
     @GuardedBy("this")
     private Optional<String> successor(ServiceConfig removed) {
@@ -203,9 +206,9 @@ public final class RemovedServices implements Runnable {
     }
 
     /**
-     * Returns a copy of a service that is marked as removed and has no frontend or routes. The copy
-     * omits the request rules of the backend section. Requests reach this backend only through an
-     * old worker, which has already applied those rules.
+     * Returns a copy of the service, marked as removed and without a frontend or routes. The copy
+     * also omits the request rules of the backend section. They are not needed, because requests
+     * reach this backend only through an old worker, which has already applied them.
      */
     private static ServiceConfig asRemoved(ServiceConfig service, BackendSection section) {
         return StoredServices.edit(
@@ -215,7 +218,7 @@ public final class RemovedServices implements Runnable {
                     json.put("removed", true).put("mode", section.isHttp() ? "http" : "tcp");
                     if (service.check().type() == CheckType.HTTP) {
                         // The existing HTTP check directives are copied below. Change the check
-                        // type to TCP so that the renderer does not generate them a second time.
+                        // type to TCP so that these directives are not generated a second time.
                         json.withObject("/check").put("type", "tcp");
                     }
                     ArrayNode lines = json.putArray("backend");
@@ -262,8 +265,8 @@ public final class RemovedServices implements Runnable {
         long now = System.nanoTime();
         List<ServiceConfig> draining = new ArrayList<>();
         for (ServiceConfig service : removed) {
-            // The drain time starts when haproxy.cfg marks the backend as removed. An invalid
-            // configuration can delay that.
+            // Start the drain period only when haproxy.cfg marks the backend as removed. That file
+            // is not updated while the new configuration is invalid.
             if (text.contains(ConfigRenderer.removedComment(service))) {
                 drainingSince.putIfAbsent(service.key(), now);
             }

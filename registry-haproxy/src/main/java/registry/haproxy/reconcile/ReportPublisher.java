@@ -23,9 +23,9 @@ import registry.haproxy.config.LogSanitizer;
 
 /**
  * A background loop that publishes the {@link StatusBoard} report under {@code registry-haproxy/}
- * in the registry's key/value store. The key is locked by a session for as long as the controller
- * and its agent's node are alive. If either fails, the report remains but is no longer locked.
- * Readers can use this to detect that the controller has stopped reporting.
+ * in the registry's key/value store. A session locks the key while the controller and its agent's
+ * node are alive. If either fails, the report remains but the lock is released. An unlocked key
+ * therefore shows that the controller has stopped reporting.
  */
 public final class ReportPublisher implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
@@ -66,8 +66,9 @@ public final class ReportPublisher implements Runnable {
     private String session = "";
 
     /**
-     * The node name that is used in the report and in its key, or empty if it is not known yet. It
-     * is taken from the first session, and is normally the name of the local node.
+     * The node name that is used in the report and in the report's KV key, or empty if not yet
+     * known. The name comes from the first session that this publisher creates, so it is normally
+     * the name of the local node.
      */
     private String node = "";
 
@@ -93,7 +94,8 @@ public final class ReportPublisher implements Runnable {
     }
 
     /**
-     * Publishes the report when it changes, at most once a second, until the thread is interrupted.
+     * Publishes the report when it changes, at most once a second. An unchanged report is refreshed
+     * about once a minute. Runs until the thread is interrupted.
      */
     @Override
     public void run() {
@@ -163,13 +165,13 @@ public final class ReportPublisher implements Runnable {
         String acquire = key() + "?acquire=" + session;
         String acquired = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
         if (!acquired.strip().equals("true")) {
-            // The key is still locked by the session of a previous controller that was killed.
-            // Destroy that session.
+            // The key is still locked by another session, typically that of a controller that was
+            // killed. Destroy that session.
             JsonNode holder =
                     Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
             throw new IOException(
-                    "the report's KV key was locked by another session; that session was destroyed, and the write will be retried");
+                    "failed to write the report because another session had locked its KV key; destroyed that session and will retry");
         }
         published = current;
         publishedAt = System.nanoTime();
@@ -229,8 +231,9 @@ public final class ReportPublisher implements Runnable {
     }
 
     /**
-     * Returns the API path of the report's key. It is unique, because controllers on the same node
-     * cannot share a data directory.
+     * Returns the API path of the report's KV key, which contains the node name and the data
+     * directory. Each controller has its own key, because controllers on the same node cannot share
+     * a data directory.
      */
     private String key() {
         return UrlQuery.path("/v1/kv/registry-haproxy/", node + dataDir.toAbsolutePath());
@@ -250,8 +253,8 @@ public final class ReportPublisher implements Runnable {
      * Destroys the session to signal that no more reports will follow. Call this after {@link #run}
      * has returned.
      *
-     * @param graceful true if the controller was asked to stop, and false if it failed. If true,
-     *     the report is also deleted, so that the stopped controller does not raise an alert.
+     * @param graceful true if {@code registry-haproxy} was asked to stop, and false if it failed.
+     *     If true, the report is also deleted, so that the stopped process does not raise an alert.
      */
     public void withdraw(boolean graceful) {
         if (!session.isEmpty()) {
@@ -263,7 +266,7 @@ public final class ReportPublisher implements Runnable {
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {
                 LOG.debug(
-                        "failed to withdraw status report; the report's session will expire on its own: error=\"{}\"",
+                        "failed to withdraw status report, leaving its session to expire: error=\"{}\"",
                         e.toString());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

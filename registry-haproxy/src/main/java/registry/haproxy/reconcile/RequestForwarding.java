@@ -37,7 +37,7 @@ final class RequestForwarding {
     private static final String IS_FORWARDED = "{ fe_name -m beg " + PREFIX + " }";
     private static final String MUST_FORWARD = "{ var(txn.registry_forward) -m found }";
 
-    /** The options with which a backend adds a header to each request. */
+    /** The HAProxy options that make a backend add a header to each request. */
     private static final List<String> HEADER_OPTIONS =
             List.of("option forwardfor", "option originalto");
 
@@ -102,9 +102,10 @@ final class RequestForwarding {
     }
 
     /**
-     * Returns whether a backend's requests can be forwarded. The backend must use HTTP and have no
-     * {@code redirect} directive. Unlike {@code http-request redirect}, that directive cannot be
-     * skipped when the request passes through the backend a second time.
+     * Returns whether a backend's requests can be forwarded to the current worker. The backend must
+     * use HTTP and have no {@code redirect} directive. A forwarded request passes through the
+     * backend twice, and the second pass can skip {@code http-request redirect} but not {@code
+     * redirect}.
      */
     private static boolean appliesTo(BackendSection section) {
         return section.isHttp() && !section.has("redirect");
@@ -193,8 +194,8 @@ final class RequestForwarding {
 
     /**
      * Returns a rule that lets the current worker see the persistence cookie of a forwarded
-     * request. Without the rule, the old worker would remove the cookie or its server prefix before
-     * forwarding. Returns empty if the {@code cookie} directive needs no such rule.
+     * request. The rule is needed because the old worker removes the cookie or its server prefix
+     * before forwarding. Returns empty if the {@code cookie} directive needs no such rule.
      */
     private static Optional<String> preserveCookie(String directive) {
         List<String> words = List.of(directive.replace("\"", "").split(" "));
@@ -220,8 +221,8 @@ final class RequestForwarding {
      * Returns the backend directives with which an old worker forwards requests to the current
      * worker. The list is empty if the backend does not support forwarding.
      *
-     * @param address maps the name of an internal frontend to its socket address, followed by the
-     *     server options for connecting to it
+     * @param address a function that takes the name of an internal frontend. It returns a string
+     *     with that frontend's socket address and the server options for connecting to it.
      */
     List<String> servers(BackendSection section, UnaryOperator<String> address) {
         if (!appliesTo(section)) {
@@ -250,8 +251,8 @@ final class RequestForwarding {
 
     /**
      * Returns the internal frontends to which a backend forwards requests. The IPv6 frontend, if
-     * any, comes first, because the {@code use-server} rule of the main frontend matches every
-     * client.
+     * any, comes first, because the {@code use-server} rule that selects the other frontend matches
+     * both IPv4 and IPv6 clients.
      */
     private Stream<Frontend> frontends(BackendSection section) {
         boolean waits = section.has("stick on") || section.has("stick match");

@@ -13,8 +13,8 @@ final class Schedule {
     static final Duration FULL_PASS_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * The interval between polls of HAProxy's servers. It is also the delay between a change and
-     * the next full pass.
+     * The normal interval between polls of HAProxy's servers. It is also the delay before the next
+     * full pass when a change ends the idle state.
      */
     static final Duration SERVER_POLL_INTERVAL = Duration.ofMillis(250);
 
@@ -108,8 +108,8 @@ final class Schedule {
     }
 
     /**
-     * Keeps the reconciler out of the idle state, or ends that state. Call this when something has
-     * changed, or while a timer such as a drain time is running.
+     * Marks the reconciler as active, which ends or postpones the idle state. Call this when
+     * something has changed, or while a timer such as a drain time is running.
      */
     void recordActivity() {
         if (isIdle()) {
@@ -186,7 +186,8 @@ final class Schedule {
      * Returns whether the wait for the registry's first responses has timed out. The wait begins at
      * startup and again at each configuration change.
      *
-     * @param isKnown whether cached instances are available, in which case the timeout is shorter
+     * @param isKnown true to use the shorter timeout, which is meant for services whose instances
+     *     are already cached
      */
     boolean hasWaitedForRegistry(boolean isKnown) {
         return isPast(

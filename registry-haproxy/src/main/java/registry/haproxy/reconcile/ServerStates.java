@@ -65,9 +65,9 @@ final class ServerStates {
     }
 
     /**
-     * Returns the changes that mark servers as down in a new worker because they had failed their
-     * health check in the previous worker. The state file cannot carry over a failure that occurs
-     * while HAProxy is already loading the new configuration.
+     * Finds the servers that had failed their health check in the previous worker but are up in the
+     * new worker. Returns the changes that mark them as down. The state file misses a failure that
+     * occurs while HAProxy is already loading the new configuration.
      */
     static List<SlotChange> missedFailures(
             ConfigRenderer renderer,
@@ -114,9 +114,9 @@ final class ServerStates {
                 }
                 DesiredServer instance = server.instance().get();
                 Slot slot = known.get(instance.endpoint());
-                // Omit a server that is down and has no health check, because it would never come
-                // back up. A server with no known state needs a line only if it must start as
-                // down.
+                // Do not restore the down state of a server that has no health check, because the
+                // server would never come back up. A server with no known state needs a line only
+                // if it must start as down.
                 if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
                     appendLine(
                             out, service.key(), server, instance, slot, renderer.forbidsWarnings());
@@ -191,11 +191,12 @@ final class ServerStates {
             configuredWeight,
             // Save the time since the last state change only during a slow start. Saving it all
             // the time would change the file every second.
-            // HAProxy ends a slow start whose start time is in the future. That can happen with a
-            // saved age of 0, because the clock of a starting HAProxy may lag by a moment.
+            // Save at least 1 second, because HAProxy's clock may lag slightly at startup. With 0,
+            // the slow start could appear to begin in the future, and HAProxy would end it.
             slot != null && slot.isWarmingUp() ? Math.max(1, slot.sinceChange()) : 0,
             checkStatus,
-            // HAProxy derives the check result and the health counter from the state.
+            // These two fields are the check result and the health counter. HAProxy derives both
+            // from the server's state.
             "0 0",
             CHECK_CONFIGURED_AND_ENABLED,
             slot == null ? 0 : slot.savedAgentState(),

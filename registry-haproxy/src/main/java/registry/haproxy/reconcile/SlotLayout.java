@@ -35,8 +35,8 @@ public final class SlotLayout {
     }
 
     /**
-     * Adopts the slot counts of the running HAProxy if they are larger, because shrinking a backend
-     * would cause a needless reload.
+     * Raises each service's slot count to at least the number of slots in the running HAProxy.
+     * Shrinking a backend would cause a needless reload.
      */
     public void observe(List<ServiceConfig> services, Map<String, List<Slot>> actual) {
         for (ServiceConfig service : services) {
@@ -48,8 +48,8 @@ public final class SlotLayout {
     }
 
     /**
-     * Increases the number of slots, unless an earlier increase has not been loaded yet. Returns
-     * false if the backend is already at the maximum.
+     * Increases the number of slots in a service's backend. Does nothing while HAProxy has yet to
+     * load an earlier increase. Returns false if the backend is already at the maximum.
      */
     boolean grow(ServiceConfig service, int current) {
         if (current >= MAX_SLOTS) {
@@ -76,8 +76,8 @@ public final class SlotLayout {
         int minimum =
                 service.slots() > 0 ? service.slots() : Math.max(MIN_SLOTS, instanceCount * 2);
         int count = Math.min(MAX_SLOTS, Math.max(minimum, instanceCount));
-        // Store the count only if there are instances. Otherwise it is computed again when the
-        // first instances appear.
+        // Do not store the slot count of a service without instances, so that the count is computed
+        // again when the first instances appear.
         if (instanceCount > 0) {
             counts.put(service.key(), count);
         }
@@ -97,9 +97,10 @@ public final class SlotLayout {
     }
 
     /**
-     * Assigns the instances of each service to slots. An instance that is in service keeps the slot
-     * that it has in the running HAProxy, and the others get free slots. In an existing
-     * single-writer backend, the others are left unassigned.
+     * Assigns the instances of each service to slots. An instance that the running HAProxy already
+     * serves keeps its slot. New instances get free slots, except in an existing single-writer
+     * backend, where they stay unassigned. A service with dynamic servers has no fixed slots, so
+     * its instances are simply listed.
      */
     public Map<String, List<Optional<DesiredServer>>> assign(
             List<ServiceConfig> services, Map<String, List<Slot>> actual) {

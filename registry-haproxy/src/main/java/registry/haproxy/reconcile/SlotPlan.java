@@ -28,8 +28,8 @@ import registry.haproxy.runtime.Statistics;
 /**
  * The changes that make the servers of one backend match the desired instances.
  *
- * @param removals the changes that take servers out of load balancing. They are applied first. If
- *     that would leave the backend without a usable server, they may be moved to the end of {@code
+ * @param removals the changes that take servers out of load balancing. They are applied first. To
+ *     keep a usable server in the backend, the plan may put these changes at the end of {@code
  *     additions} instead.
  * @param additions the changes that add or update servers
  * @param cleanups the changes that close remaining connections and free slots; applied last
@@ -99,9 +99,9 @@ public record SlotPlan(
 
     /**
      * Returns the slots that are not retired. A slot is retired if it is out of service, has no
-     * connections, and still has the address of an instance that is no longer desired. Hiding these
-     * slots keeps the plan from freeing or reassigning them in a backend whose slots cannot be
-     * reused.
+     * connections, and still has the address of an instance that is no longer desired. Some
+     * backends cannot reuse slots. Omitting their retired slots keeps the plan from freeing or
+     * reassigning them.
      */
     private static List<Slot> withoutRetired(
             List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {
@@ -242,8 +242,8 @@ public record SlotPlan(
                 && !service.singleWriter()
                 && plan.unplaced.isEmpty()
                 && !hasUsableServer) {
-            // Remove the old servers only after adding the new ones, so that the backend is never
-            // empty.
+            // No current server remains usable. Remove the old servers only after adding the new
+            // ones, so that the backend is not empty in between.
             plan.additions.addAll(plan.removals);
             plan.removals.clear();
         }

@@ -25,10 +25,11 @@ import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
 
 /**
- * The controller's status report. The same JSON document is used for {@code status.json} in the
- * data directory, the report in the registry, the metrics and the {@code status} command. The
- * format is described in {@code docs/reference/haproxy.md}. Confined to the reconciler thread,
- * except where noted.
+ * The controller's status report, a JSON document that is written to {@code status.json} in the
+ * data directory. The metrics, the {@code status} command and the report in the KV store are
+ * derived from it. Its main fields are described in {@code docs/reference/haproxy.md}.
+ *
+ * <p>Only the reconciler thread may use this class, except where noted.
  */
 public final class StatusBoard {
     private static final String FILE = "status.json";
@@ -55,8 +56,7 @@ public final class StatusBoard {
     }
 
     /**
-     * Records a problem as the current one, and returns whether it differs from the previous
-     * current problem.
+     * Sets the current problem. Returns true if the message has changed.
      *
      * @param serving whether HAProxy is still serving requests
      */

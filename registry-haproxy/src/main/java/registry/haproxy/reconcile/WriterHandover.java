@@ -21,9 +21,9 @@ import registry.haproxy.runtime.SlotChange;
  * <ol>
  *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the
  *       current worker.
- *   <li>The configuration file is rewritten with neither instance, because {@link SlotLayout} lists
- *       a writer only while it is in service. A reload can then neither restore the old writer nor
- *       enable the new one.
+ *   <li>The configuration file is rewritten. It now contains neither instance, because {@link
+ *       SlotLayout} lists a writer only while it is in service. A reload therefore cannot restore
+ *       the old writer or enable the new one.
  *   <li>The connections in the old workers are closed. This requires the master socket; without it,
  *       they stay open.
  *   <li>When a later pass finds no connection in any worker, it puts the new writer into service.
@@ -59,9 +59,9 @@ final class WriterHandover {
     }
 
     /**
-     * Advances the pending handovers. Closes the old workers' connections to each affected backend,
-     * and returns the changes that enable the new writer of each backend that had no connections
-     * left. Call this after the configuration file has been written.
+     * Advances the pending handovers. Closes the old workers' connections to each affected backend.
+     * Returns the changes that enable the new writer in each backend that had no connections left
+     * to close. Call this method after the configuration file has been written.
      *
      * @param current a session with the worker for which the plans were computed
      * @param master the master CLI, or null if there is no master socket. If null, connections in

@@ -58,8 +58,9 @@ public final class Certificates {
     }
 
     /**
-     * Returns the expiration time of each loaded certificate that expires before {@code time}, by
-     * file name.
+     * Returns the expiration times of the loaded certificates that expire before {@code time},
+     * keyed by file path. Skips a certificate if its path is relative or is unsafe to use in a
+     * Runtime API command.
      */
     public static SortedMap<String, Instant> expiringBefore(
             Instant time, RuntimeApi.Session session) throws IOException {

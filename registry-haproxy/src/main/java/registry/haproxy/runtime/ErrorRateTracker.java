@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Tracks the requests of each backend and server that failed or got no response in the last 10
- * seconds, independently of health check results. The counters are described in section 9.1 of the
- * HAProxy 2.6 management guide. Not thread-safe.
+ * Tracks, for each backend and server, how many requests failed or got no response in the last 10
+ * seconds. The counts come from HAProxy's traffic counters, not from health checks. The counters
+ * are described in section 9.1 of the HAProxy 2.6 management guide. Not thread-safe.
  */
 public final class ErrorRateTracker {
     private static final long WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
@@ -29,7 +29,10 @@ public final class ErrorRateTracker {
     /** HAProxy's cumulative counters for one backend or server at one point in time. */
     private record Sample(long timeNanos, long requests, long responses, long errors) {}
 
-    /** The samples in the window, oldest first, by backend and server. */
+    /**
+     * The samples of the last 10 seconds, keyed by backend and then by server. Each list starts
+     * with the oldest sample.
+     */
     private final Map<String, Map<String, List<Sample>>> samples = new HashMap<>();
 
     /**
@@ -124,7 +127,8 @@ public final class ErrorRateTracker {
     }
 
     /**
-     * Returns whether a server had at least three errors in the window or has stopped responding.
+     * Returns whether a server had at least three errors in the last 10 seconds or has stopped
+     * responding.
      */
     public boolean isFailing(String backend, String server) {
         List<Sample> window =

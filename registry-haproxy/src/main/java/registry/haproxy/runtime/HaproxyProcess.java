@@ -35,8 +35,8 @@ public final class HaproxyProcess implements AutoCloseable {
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * The timeout for finding a running master. It is generous, so that a second HAProxy is not
-     * started next to a busy one.
+     * The timeout for a response on the master socket. With a short timeout, a busy master could be
+     * mistaken for a stopped one, and a second HAProxy would be started.
      */
     private static final Duration MASTER_TIMEOUT = Duration.ofSeconds(5);
 

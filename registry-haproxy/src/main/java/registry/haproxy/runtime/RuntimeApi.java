@@ -7,7 +7,7 @@ public interface RuntimeApi {
     /**
      * Opens a session with the current worker. A session on the worker's own socket stays connected
      * to the same process, even after a reload has replaced that worker. A session that is relayed
-     * through the master does not.
+     * through the master can reach a different worker after a reload.
      */
     Session connect() throws IOException;
 

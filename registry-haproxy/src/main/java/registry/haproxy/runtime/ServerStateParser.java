@@ -14,8 +14,8 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * Parses the output of {@code show servers state}. It runs several times a second on thousands of
- * rows, so fields are read in place instead of being split into strings.
+ * Parses the output of {@code show servers state}. The parser may process thousands of rows several
+ * times a second, so it reads fields in place instead of splitting the rows into strings.
  */
 public final class ServerStateParser {
     /** The columns that change with time or with every check, even for a stable server. */

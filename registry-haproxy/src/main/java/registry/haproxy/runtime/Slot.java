@@ -78,7 +78,10 @@ public record Slot(
         return operational == STARTING;
     }
 
-    /** Returns the agent state without the transient flags that a state file must not contain. */
+    /**
+     * Returns the state of HAProxy's agent check, without the transient flags that a server state
+     * file must not contain.
+     */
     public int savedAgentState() {
         return agent & (AGENT_CONFIGURED | AGENT_ENABLED);
     }

@@ -226,9 +226,9 @@ public record SlotChange(String description, List<Command> commands) {
 
     /**
      * Returns the command that sets the server's address and port. HAProxy silently reduces the
-     * port modulo 65536, so the command fails if the reply reports a change to any other port. The
-     * reply pattern accepts two formats: HAProxy 2.6 says which values were unchanged, and HAProxy
-     * 3 omits them.
+     * port modulo 65536. The command therefore counts as failed if the reply reports a new port
+     * other than the requested one. The reply pattern accepts two formats, because HAProxy 2.6
+     * mentions unchanged values and HAProxy 3 omits them.
      */
     private static Command address(String server, Endpoint endpoint) {
         String success =

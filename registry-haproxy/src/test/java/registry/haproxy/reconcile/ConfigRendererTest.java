@@ -292,7 +292,7 @@ class ConfigRendererTest {
         return new ConfigRenderer(config).render(1, Map.of());
     }
 
-    /** HAProxy must accept every kind of generated line without a warning. */
+    /** HAProxy must accept the configuration generated for these services without a warning. */
     @Test
     void haproxyAcceptsAllGeneratedDirectives() throws IOException {
         ControllerConfig config =

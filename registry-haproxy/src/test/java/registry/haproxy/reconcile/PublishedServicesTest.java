@@ -171,7 +171,8 @@ class PublishedServicesTest {
                                 .formatted(port));
         try {
             assertThat(PublishedServices.fetch(baseConfig).unpublishedServices())
-                    .containsExactly("n7: more than 1000 services have the tag public");
+                    .containsExactly(
+                            "n7: the publish rule for the tag public has reached its limit of 1000 services");
         } finally {
             registry.stop(0);
         }

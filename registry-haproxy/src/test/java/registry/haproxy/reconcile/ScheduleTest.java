@@ -30,8 +30,8 @@ class ScheduleTest {
     }
 
     /**
-     * Slow polls must be spaced out to limit the share of its time that HAProxy spends listing its
-     * servers.
+     * When polls are slow, they must run less often, so that HAProxy does not spend too much time
+     * listing its servers.
      */
     @Test
     void pollsLessOftenWhenPollsAreSlow() {

@@ -227,7 +227,8 @@ class SlotPlanTest {
     }
 
     /**
-     * In a rolling update, the instance gets a new port while its old server still has connections.
+     * In a rolling update, an instance moves to a new address while its old HAProxy server still
+     * has connections. The new server therefore needs a different name.
      */
     @Test
     void addsSuffixWhenServerNameIsInUse() {

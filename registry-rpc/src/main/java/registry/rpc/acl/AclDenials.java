@@ -9,8 +9,8 @@ import registry.api.json.Strings;
 import registry.common.util.BoundedCache;
 
 /**
- * A record of the requests that ACLs have denied in this process, or would have denied under {@link
- * DefaultPolicy#DENY}. This class is thread-safe.
+ * A record of the requests that lacked an ACL permission in this process. It includes both denied
+ * requests and requests that warn mode allowed. This class is thread-safe.
  */
 public final class AclDenials {
     private static final Logger log = LoggerFactory.getLogger(AclDenials.class);

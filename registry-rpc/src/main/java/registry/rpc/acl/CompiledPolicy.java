@@ -28,8 +28,8 @@ public final class CompiledPolicy {
     private final List<ResourceRules> resources;
 
     /**
-     * In warn mode, the accessor ID under which missing permissions are recorded. An empty string
-     * if permissions are enforced.
+     * The accessor ID of the token whose missing permissions are recorded in {@linkplain
+     * #isWarnMode warn mode}. The ID is empty if permissions are enforced.
      */
     private final String warnModeAccessor;
 
@@ -187,9 +187,9 @@ public final class CompiledPolicy {
         private Rule longestPrefixRule(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();
             while (!name.startsWith(candidate.name())) {
-                // The candidate is not a prefix of the name. Any matching prefix must also be a
-                // prefix of the candidate, so continue the search from the part that the two have
-                // in common.
+                // The candidate does not match. Any prefix that matches the name is also a prefix
+                // of the candidate, so continue the search from the common prefix of the name and
+                // the candidate.
                 candidate =
                         prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
                                 .getValue();

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
 
-/** The resource types in Consul's ACL rule language. */
+/** The supported resource types of Consul's ACL rule language. */
 public enum Resource {
     AGENT(true),
     EVENT(true),

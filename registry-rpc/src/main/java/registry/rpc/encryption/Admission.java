@@ -43,7 +43,10 @@ public record Admission(
          * one.
          */
         FEDERATED,
-        /** The peer may also take part in Raft and forward requests to the leader. */
+        /**
+         * The peer has the {@link #FEDERATED} permissions, and may also take part in Raft and
+         * forward requests to the leader.
+         */
         SERVER
     }
 

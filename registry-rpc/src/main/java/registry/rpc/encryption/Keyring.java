@@ -65,9 +65,8 @@ public final class Keyring {
      * Opens the keyring file, or creates it with the configured key.
      *
      * <p>The file normally takes precedence over the configured key, because keys are rotated at
-     * run time. The exception is a {@linkplain #confirm provisional} file, whose key this node has
-     * never used to join other members. That key may be wrong, so it is replaced by the configured
-     * key.
+     * run time. However, the file is {@linkplain #confirm provisional} until this node has used its
+     * key to join other members. A provisional key may be wrong, so the configured key replaces it.
      *
      * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring
      *     only in memory
@@ -91,11 +90,11 @@ public final class Keyring {
             throw new IOException(
                     "encrypt_verify_incoming or encrypt_verify_outgoing is true, but there "
                             + "is no key: set encrypt (generate a key with \"registry keygen\"), or "
-                            + "remove both settings");
+                            + "remove both encrypt_verify_* settings");
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
-                    "encrypt is ignored because the keyring file has a different primary key; to use the configured key instead, stop the agent and delete the keyring "
+                    "the encrypt setting is ignored because the keyring file has a different primary key. To use the key in encrypt, stop the agent and delete the keyring "
                             + "file: file={}",
                     file);
         }
@@ -124,7 +123,7 @@ public final class Keyring {
 
     /**
      * Returns whether the keyring file is provisional, which means that this node has not yet used
-     * its key to join other members. See {@link #confirm}.
+     * the key in that file to join other members. See {@link #confirm}.
      */
     public boolean isProvisional() {
         return provisional;

@@ -71,7 +71,7 @@ public final class BoundedRegex {
     /**
      * Compiles an expression in RE2 syntax.
      *
-     * @throws PatternSyntaxException if it is invalid or exceeds a limit
+     * @throws PatternSyntaxException if the expression is invalid, unsupported or too large
      */
     public static Pattern compile(String regex) {
         var scanned = new BoundedRegex(regex);

@@ -65,8 +65,8 @@ public final class Filter {
             return row -> true;
         }
         // A compiled filter can take a thousand times as much memory as its text, and thousands of
-        // blocking queries may be waiting. A weak reference lets the garbage collector drop it
-        // between evaluations.
+        // blocking queries may be waiting. A weak reference lets the garbage collector drop the
+        // compiled filter between evaluations.
         var compiled = new AtomicReference<>(new WeakReference<>(compile(text, type)));
         return withTimeout(row -> {
             Predicate<Object> test = compiled.get().get();

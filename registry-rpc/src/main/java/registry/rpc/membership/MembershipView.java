@@ -18,7 +18,9 @@ public interface MembershipView {
     /** The prefix of the metadata keys that carry operator warnings about a member's host. */
     String WARNING = "warning:";
 
-    /** The warning that a server publishes while a write to its disk is stalled. */
+    /**
+     * The metadata key of the warning that a server publishes while a write to its disk is stalled.
+     */
     String DISK_STALLED = WARNING + "disk_stalled";
 
     /**
@@ -29,7 +31,7 @@ public interface MembershipView {
 
     /**
      * The metadata key for the ID of a member's cluster. The value is absent or empty until the
-     * member has joined one.
+     * member has joined a cluster.
      */
     String CLUSTER_ID = "cluster_id";
 
@@ -40,8 +42,8 @@ public interface MembershipView {
     String CERTIFICATE = "tls:cert";
 
     /**
-     * The metadata key for the validity period of the CA certificates that signed a member's
-     * certificates.
+     * The metadata key for the validity period of the CA certificate that issued a member's TLS
+     * certificate. If there are several, the member reports the one that expires first.
      */
     String CA_CERTIFICATE = "tls:ca";
 
@@ -86,7 +88,7 @@ public interface MembershipView {
 
     /** The result of {@link #probe}. */
     enum ProbeResult {
-        /** The node's agent is running, and it is not a member of a different cluster. */
+        /** The node's agent is running and has not joined a different cluster. */
         RUNNING,
 
         /** The host is up, but its agent is stopped, starting or leaving. */

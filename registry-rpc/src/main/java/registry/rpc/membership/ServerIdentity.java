@@ -46,9 +46,10 @@ public record ServerIdentity(
     }
 
     /**
-     * Returns whether this server's state disproves the claim that its cluster was replaced by a
-     * recovery with {@code peers.json}. A claim is false if the recovery ran on a copy of a
-     * server's disk. Call this only on a server of the cluster that {@code claim} names.
+     * Returns whether this server's state disproves the claim of a recovered server. After a
+     * recovery with {@code peers.json}, a server claims to have replaced its old cluster. The claim
+     * is false if the recovery ran on a copy of a server's disk. Call this only on a server of the
+     * cluster that {@code claim} names.
      *
      * <p>The claim is disproved in either of these cases:
      *

@@ -136,8 +136,8 @@ final class Connections implements AutoCloseable {
                 && known.isActiveOnOtherHost(
                         socket, System.nanoTime() - RECENT_ACTIVITY_WINDOW_NANOS)) {
             throw new HandshakeRejectedException(
-                    "the peer appears to use a copy of the data directory of another "
-                            + "server: the peer's ID is already in use at "
+                    "two servers have the same ID, probably because a data directory was "
+                            + "copied: the peer's ID is already in use at "
                             + known.host());
         }
     }

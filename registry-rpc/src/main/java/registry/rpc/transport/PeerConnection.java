@@ -64,8 +64,8 @@ public final class PeerConnection {
     }
 
     /**
-     * An exception indicating that the peer rejected a request or that the local send queue is
-     * full.
+     * An exception indicating that the peer rejected a request, or that a message could not be sent
+     * because it is too large or the local send queue is full.
      */
     public static final class RequestRejectedException extends IOException {
         private static final long serialVersionUID = 1L;
@@ -94,9 +94,9 @@ public final class PeerConnection {
         private byte[] body = ByteArrays.NONE;
 
         /**
-         * The permit for this request's share of the memory quota, or null if it has none. A
-         * request needs no permit if neither its own body nor the total size of the connection's
-         * active requests exceeds {@code SMALL_BODY_BYTES}.
+         * The permit for this request's share of the memory quota, or null if it has none. A permit
+         * is needed if this request's body is larger than {@code SMALL_BODY_BYTES}, or if the
+         * connection's other active requests together exceed that size.
          */
         private ClientQuota.@Nullable Permit permit;
 
@@ -176,7 +176,7 @@ public final class PeerConnection {
                         new RequestRejectedException(
                                 "failed to send a response: "
                                         + peer
-                                        + " is not reading its responses",
+                                        + " is not reading from the connection",
                                 false));
             }
             active.decrementAndGet();
@@ -357,7 +357,9 @@ public final class PeerConnection {
             call.reply.completeExceptionally(
                     cause == null
                             ? new RequestRejectedException(
-                                    "the send queue is full for peer " + peer, true)
+                                    "the send queue is full or the request is too large: peer="
+                                            + peer,
+                                    true)
                             : cause);
         }
         return call.reply;
@@ -479,7 +481,7 @@ public final class PeerConnection {
             case REPLY, REJECTION -> {
                 Pending call = pending.remove(id);
                 if (call == null) {
-                    // The call has already timed out.
+                    // The call has already timed out or failed.
                     return;
                 }
                 if (kind == REPLY) {
@@ -517,10 +519,12 @@ public final class PeerConnection {
     }
 
     /**
-     * Fails calls that have timed out, and sends a ping if one is due. Closes the connection if it
-     * is not idle and no frame has arrived for {@code readTimeoutNanos}. A connection is idle if it
-     * expects no response and its protocol is not server-only. Called by the timer thread of {@link
-     * Connections}.
+     * Fails calls that have timed out, and sends a ping if one is due. Called by the timer thread
+     * of {@link Connections}.
+     *
+     * <p>Also closes the connection if no frame has arrived for {@code readTimeoutNanos}. For a
+     * server-only protocol, this timeout always applies. For other protocols, it applies only while
+     * a response is expected.
      */
     void tick(long now, long readTimeoutNanos) {
         pending.forEach((id, call) -> {

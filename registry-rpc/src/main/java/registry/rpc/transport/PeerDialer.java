@@ -144,17 +144,17 @@ public final class PeerDialer implements AutoCloseable {
             if ((peerId.isEmpty() || lacksCertificate) && !socket.isClosed()) {
                 throw new HandshakeRejectedException(
                         stream.tls() == null
-                                ? "the peer closed the connection during the handshake; if the "
+                                ? "the peer closed the connection during the handshake. If the "
                                         + "peer sets encrypt, configure the same key on this node "
-                                        + "and leave encrypt_verify_outgoing enabled; if the peer "
+                                        + "and leave encrypt_verify_outgoing enabled. If the peer "
                                         + "sets verify_incoming, configure ca_file and "
                                         + "verify_outgoing on this node, plus cert_file and "
                                         + "key_file unless this is an auto_encrypt client"
                                 : "the peer closed the connection after the TLS handshake; check its log "
                                         + "and verify that both nodes use the same encrypt key"
                                         + (lacksCertificate
-                                                ? "; this node has no certificate, and "
-                                                        + "servers need cert_file and key_file"
+                                                ? "; this node has no certificate, so if it is a "
+                                                        + "server, set cert_file and key_file"
                                                 : ""));
             }
             throw e;

@@ -24,8 +24,8 @@ import registry.rpc.encryption.Keyring;
  * closes both.
  *
  * @param tls the TLS socket, or null if the connection does not use TLS
- * @param key the gossip key that both sides proved they have, or null. Without TLS, this key also
- *     encrypts the connection.
+ * @param key the gossip key that authenticated the connection, or null if no key was used. Without
+ *     TLS, this key also encrypts the connection.
  */
 record PeerStream(
         Socket socket,

@@ -29,7 +29,7 @@ import registry.rpc.encryption.Keyring;
  * The TCP transport of the RPC port, which accepts incoming connections and dials outgoing ones.
  * Each connection starts with a {@link PeerHandshake} that selects the {@link Protocol}.
  *
- * <p>An incoming connection is rejected in these cases:
+ * <p>The main reasons for rejecting an incoming connection are:
  *
  * <ul>
  *   <li>The peer lacks the role that the protocol requires.
@@ -145,7 +145,7 @@ public final class Transport implements AutoCloseable {
                                         + "of this datacenter, not as a server"
                                 : "Raft requires a server certificate, but the peer's "
                                         + "certificate is not valid for this datacenter's server "
-                                        + "name, which verify_server_hostname checks");
+                                        + "name (verify_server_hostname is enabled)");
             }
             if (protocol.isServerOnly()) {
                 connections.rejectClonedPeer(peerHandshake.from(), socket);
@@ -217,9 +217,9 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Returns the reason for a rejected handshake with the first of these addresses that has one
-     * recorded, or empty if none has. A successful handshake with an address clears its recorded
-     * reason.
+     * Returns why the last handshake with one of these addresses was rejected, or empty if no
+     * rejection is recorded. The addresses are checked in order. A successful handshake clears the
+     * rejection for its address.
      */
     public Optional<String> rejectionReason(Collection<String> addresses) {
         return addresses.stream()

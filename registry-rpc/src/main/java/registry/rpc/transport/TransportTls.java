@@ -233,7 +233,7 @@ public final class TransportTls {
         if (reason.contains("fatal alert")) {
             reason =
                     config.certificate == null
-                            ? "the peer sent the alert "
+                            ? "the peer sent the TLS alert "
                                     + reason.substring(reason.lastIndexOf(' ') + 1)
                                     + "; if the peer requires a client certificate, set cert_file "
                                     + "and key_file on this node, or set auto_encrypt.allow_tls on "
@@ -241,8 +241,8 @@ public final class TransportTls {
                             : loaded.get()
                                     .validityError(Instant.now())
                                     .orElse(
-                                            ("the peer rejected the certificate in %s or this "
-                                                            + "node's TLS settings: alert %s")
+                                            ("the peer rejected this node's TLS settings or "
+                                                            + "the certificate in %s (TLS alert %s)")
                                                     .formatted(
                                                             config.certificate,
                                                             reason.substring(

@@ -109,7 +109,7 @@ class TransportKeysTest {
     @Test
     void rejectsPeerWithoutCommonKeyAndReportsReason() throws Exception {
         assertRejected(keyring(TWO), keyring(ONE), "No installed keys could decrypt the message");
-        assertRejected(NONE, keyring(ONE), "if the peer sets encrypt, configure the same key");
+        assertRejected(NONE, keyring(ONE), "If the peer sets encrypt, configure the same key");
         assertRejected(keyring(ONE), NONE, "but the peer has none");
     }
 

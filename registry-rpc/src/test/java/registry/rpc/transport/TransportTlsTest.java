@@ -193,7 +193,7 @@ class TransportTlsTest {
         assertRejectedWithReason(
                 dial(null, at),
                 at,
-                "if the peer sets verify_incoming, configure ca_file and verify_outgoing");
+                "If the peer sets verify_incoming, configure ca_file and verify_outgoing");
     }
 
     @Test
@@ -209,7 +209,7 @@ class TransportTlsTest {
         var untrusted =
                 new TransportTls(
                         tlsConfig(file("ca.pem"), file("stranger.pem"), file("stranger.key")));
-        assertRejectedWithReason(dial(untrusted, at), at, "the peer rejected the certificate in ");
+        assertRejectedWithReason(dial(untrusted, at), at, "TLS settings or the certificate in ");
         assertRejectedWithReason(dial(tls("", false, true, "x"), at), at, "is not valid for x");
     }
 
@@ -221,8 +221,8 @@ class TransportTlsTest {
     }
 
     /**
-     * A dialer must reject a server that presents a client certificate. A server must also reject a
-     * peer that presents a client certificate for a server-only protocol.
+     * A dialer must reject a server that presents a client agent's certificate. A server must also
+     * reject a peer that uses such a certificate for a server-only protocol.
      */
     @Test
     void rejectsClientCertificateInServerRole() throws Exception {
@@ -316,9 +316,9 @@ class TransportTlsTest {
         assertRejectedWithReason(
                 dial(withoutCertificate, datacenters),
                 datacenters,
-                "servers need cert_file and key_file");
+                "server, set cert_file and key_file");
         assertRejectedWithReason(
-                dial(withoutCertificate, servers), servers, "servers need cert_file and key_file");
+                dial(withoutCertificate, servers), servers, "server, set cert_file and key_file");
         assertRejectedWithReason(
                 dial(null, agents), agents, "configure ca_file and verify_outgoing");
         assertRejected(dial(tls("client", false, true, NAME), servers));

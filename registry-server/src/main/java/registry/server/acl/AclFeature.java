@@ -121,10 +121,9 @@ public final class AclFeature implements Feature {
     }
 
     /**
-     * Creates a resolver for stored tokens and node tokens. A node token is a token that an agent
-     * generates for itself, and whose digest it announces in gossip. If gossip does not
-     * authenticate members, the node tokens of other agents have only the permissions of the
-     * anonymous token.
+     * Creates a resolver for stored tokens and node tokens. Each agent generates its own node token
+     * and announces the token's digest in gossip. If gossip does not authenticate members, the node
+     * tokens of other agents have only the permissions of the anonymous token.
      */
     public static StateTokenResolver tokenResolver(ServerConfig config, MembershipView members) {
         return new StateTokenResolver(

@@ -114,8 +114,8 @@ public final class AclObjects {
     }
 
     /**
-     * Returns the object with its CreateIndex cleared. This prevents an ordinary API request from
-     * setting the index.
+     * Returns the object with its CreateIndex cleared. This prevents an ordinary API request or a
+     * replicated object from setting the index.
      */
     static <R extends AclObject<R>> R withoutIndex(R object) {
         return object.withHashAndIndexes(object.hash(), 0, object.modifyIndex());

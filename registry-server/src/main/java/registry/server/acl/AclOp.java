@@ -167,7 +167,10 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /** A command that creates a policy, or replaces the one with the same ID, and returns it. */
+    /**
+     * A command that creates a policy or replaces the policy with the same ID. Its result is the
+     * stored policy.
+     */
     record PutPolicy(AclPolicy policy, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
@@ -194,8 +197,8 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * A command that creates a role or replaces the role with the same ID. It returns the stored
-     * role.
+     * A command that stores a role and returns the stored role as JSON. It replaces any role with
+     * the same ID. If {@code create} is false, the role must already exist.
      */
     record PutRole(AclRole role, boolean create) implements AclOp<String> {
         @Override
@@ -215,7 +218,7 @@ public sealed interface AclOp<T> extends Op<T> {
 
     /**
      * A command that stores replicas of the primary datacenter's objects and deletes obsolete
-     * replicas. It does not validate the links of the objects.
+     * replicas. It does not check whether the policies and roles that the objects link to exist.
      *
      * @param cluster the identity of the source cluster; see {@link AclReplicationPayload#cluster}
      * @param gone the {@link ReplicatedAclTable#REPLICAS} keys of the replicas to delete. A replica
@@ -277,8 +280,8 @@ public sealed interface AclOp<T> extends Op<T> {
     /**
      * Deletes an object if it exists.
      *
-     * @param linkingTables the tables whose rows may link to the object. Their indexes are advanced
-     *     too.
+     * @param linkingTables the tables whose rows may link to the object. Their Raft indexes are
+     *     advanced along with that of the object's table.
      */
     private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linkingTables) {
         if (tx.get(def, id) != null) {

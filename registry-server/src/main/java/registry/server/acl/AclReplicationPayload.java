@@ -10,8 +10,8 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.State;
 
 /**
- * The ACL objects that a primary datacenter sends to its secondaries: everything except built-in
- * policies and local tokens.
+ * The ACL objects that a primary datacenter sends to its secondaries: roles, global tokens, and
+ * policies other than the built-in ones.
  *
  * @param cluster the identity of the source cluster, which changes when the cluster is recreated or
  *     restored from a snapshot, or when its ACLs are bootstrapped again

@@ -42,7 +42,10 @@ public final class AclReplicator implements AutoCloseable {
 
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-    /** How long replication must fail before it is reported, so that brief outages are ignored. */
+    /**
+     * How long replication must fail before the health summary reports a problem. The delay hides
+     * brief outages.
+     */
     private static final Duration FAILURE_REPORT_DELAY = Duration.ofMinutes(1);
 
     /** How long a forwarded write waits for its result to be replicated back. */
@@ -136,8 +139,8 @@ public final class AclReplicator implements AutoCloseable {
     private synchronized boolean checkLeading() {
         boolean leading = isLeader.getAsBoolean();
         if (!leading) {
-            // Another leader may replicate in the meantime, so a success from an earlier term says
-            // nothing about the lag in the next one.
+            // Forget the last success. Another server may replicate while this one is not the
+            // leader, so the old time would overstate the lag if this server is elected again.
             lastSuccess = AclReplication.NEVER;
             leaderSince = now();
         }
@@ -153,8 +156,8 @@ public final class AclReplicator implements AutoCloseable {
         if (primary.secret().get().isEmpty()) {
             throw ApiException.rejected("acl.tokens.replication is not set");
         }
-        // Do a full comparison if the local ACLs have changed since the last one, because the
-        // change may have resolved a conflict.
+        // Compare all ACLs with the primary again if the local ACLs have changed since the last
+        // comparison. The change may have resolved a conflict.
         boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
         long knownIndex = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(Long.toString(knownIndex)));

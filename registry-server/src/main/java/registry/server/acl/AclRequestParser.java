@@ -34,7 +34,7 @@ import registry.server.state.State;
  * The parser of requests that create, update or delete tokens, policies and roles. Parsing has two
  * steps, so that the endpoint can check permissions in between. First, a parser method decodes the
  * request and returns a supplier. Second, the supplier validates the request and builds the
- * command. Source: Consul 1.9.8
+ * command. The validation rules follow Consul 1.9.8.
  */
 public final class AclRequestParser {
     private static final String RESERVED_ID_PREFIX = "00000000-0000-0000-0000-0000000000";
@@ -99,7 +99,7 @@ public final class AclRequestParser {
     }
 
     /**
-     * Returns the command that creates the first management token.
+     * Returns the command that bootstraps ACLs by creating a management token.
      *
      * @param resetFile the file that an operator can create on the leader to allow another
      *     bootstrap

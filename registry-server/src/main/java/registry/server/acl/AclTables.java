@@ -22,8 +22,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The tables of tokens, policies, roles and node token bindings. The first three tables each have a
- * Raft index for blocking queries, which is stored under the table's name.
+ * The tables of tokens, policies, roles and node token bindings. For blocking queries, the token,
+ * policy and role tables each store a Raft index under the table's name.
  */
 @Deterministic
 public final class AclTables {
@@ -202,7 +202,10 @@ public final class AclTables {
                 .toList();
     }
 
-    /** Returns whether a stored token was replicated from the primary datacenter. */
+    /**
+     * Returns whether a stored token was replicated from the primary datacenter and has not been
+     * modified in this datacenter since then.
+     */
     public static boolean isReplicated(StateView state, AclToken token) {
         return !ReplicatedAclTable.isLocal(state, TOKENS, key(token));
     }

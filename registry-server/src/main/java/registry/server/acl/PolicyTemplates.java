@@ -17,8 +17,8 @@ import registry.rpc.acl.Resource;
 import registry.rpc.acl.Rule;
 
 /**
- * The ACL rules of service identities, node identities and templated policies. Source: Consul's
- * documentation
+ * The ACL rules of service identities, node identities and templated policies. The rules are taken
+ * from Consul's documentation.
  */
 public final class PolicyTemplates {
     private static final Rule SERVICES = wildcardRule(Resource.SERVICE, AccessLevel.READ);
@@ -50,7 +50,7 @@ public final class PolicyTemplates {
     /**
      * A policy template as the API returns it.
      *
-     * @param schema the JSON schema of its variables, or empty if it has none
+     * @param schema the JSON schema of the template's variables, or empty if there are none
      */
     public record Template(String templateName, String schema, String template) {}
 

@@ -90,8 +90,8 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Deletes a replicated object and its row in this table. If the object has been modified in
-     * this datacenter, the object is kept and only the row is deleted.
+     * Deletes a replicated token, role or policy, and the row that marks it as a replica. If the
+     * object has been modified in this datacenter, only that row is deleted.
      */
     static void remove(Tx tx, String key) {
         for (TableDef<?> table : List.of(AclTables.TOKENS, AclTables.ROLES, AclTables.POLICIES)) {
@@ -198,7 +198,7 @@ public final class ReplicatedAclTable {
                     title
                             + (hasSkippedLink
                                     ? ": one of its policies or roles was not replicated"
-                                    : ": its name or ID conflicts with a local object"));
+                                    : ": its name, ID or secret conflicts with a local object"));
             return false;
         }
 

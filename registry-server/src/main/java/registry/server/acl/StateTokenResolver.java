@@ -61,7 +61,8 @@ public final class StateTokenResolver implements TokenResolver {
      * Creates a resolver.
      *
      * @param defaultPolicy the policy that applies when no rule matches
-     * @param nodes returns the members that announce a given secret digest in gossip
+     * @param nodes a function that takes the digest of a token secret and returns the claims of the
+     *     members that announce that digest in gossip
      */
     public StateTokenResolver(
             String datacenter, DefaultPolicy defaultPolicy, Function<String, List<Claim>> nodes) {
@@ -132,8 +133,9 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns a synthetic token for a secret that an agent has generated for its own node. Returns
-     * the anonymous token if no member has a valid claim to that secret.
+     * Returns a synthetic token for a secret that an agent has generated for its own node. A member
+     * claims a secret by announcing the secret's digest in gossip. Returns the anonymous token if
+     * no member has a valid claim.
      *
      * <p>Digests are public, so a malicious member can announce the digest of another member's
      * token. If only the first claim counted, that member could take permissions away from the

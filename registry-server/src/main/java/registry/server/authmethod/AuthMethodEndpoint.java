@@ -202,8 +202,8 @@ final class AuthMethodEndpoint {
 
     /**
      * Deletes an auth method. If the auth method does not exist, this succeeds without proposing a
-     * command. Any auth method command raises the feature level that the cluster requires, which
-     * should not happen for a deletion that has no effect.
+     * command. Proposing one would needlessly raise the feature level that the cluster requires, as
+     * every auth method command does.
      */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");

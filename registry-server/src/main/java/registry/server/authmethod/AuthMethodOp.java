@@ -84,8 +84,8 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
      * A command that creates the token for a verified login. It returns the token as JSON.
      *
      * <p>The accessor IDs of all tokens created with the same JWT share their first {@link
-     * #JWT_PREFIX_LENGTH} characters. The tokens of one JWT can therefore be counted and limited
-     * without an additional table. This limit prevents a replayed JWT from exhausting the token
+     * #JWT_PREFIX_LENGTH} characters. The tokens of one JWT can therefore be counted without an
+     * additional table. Their number is limited, so that a replayed JWT cannot exhaust the token
      * limit of the whole auth method.
      *
      * @param lifetimeMillis the time until the token expires, or 0 if it never expires
@@ -96,7 +96,10 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
         static final int MAX_TOKENS_PER_METHOD = 20_000;
         static final int MAX_TOKENS_PER_JWT = 256;
 
-        /** The length of the first two groups of a UUID. */
+        /**
+         * The length of the accessor ID prefix that is derived from the JWT. The prefix is the
+         * first two groups of the UUID.
+         */
         static final int JWT_PREFIX_LENGTH = 13;
 
         @Override
@@ -128,7 +131,7 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
 
         private static ApiException limitReached(String owner, int limit) {
             return ApiException.rejected(
-                    "%s has reached the limit of %d tokens; log out or delete unused tokens. To "
+                    "%s has reached the limit of %d ACL tokens; log out or delete unused tokens. To "
                             + "make new tokens expire, set MaxTokenTTL on the auth method",
                     owner, limit);
         }

@@ -181,10 +181,10 @@ final class Bindings {
             }
             if (!SAFE_CLAIM.matcher(value).matches()) {
                 throw Denials.of(
-                        "the claim mapped to value."
+                        "the JWT claim for ${value."
                                 + placeholder.group(1)
-                                + " is not a valid name. Only 1 to 256 alphanumeric characters,"
-                                + " '-' and '_' are allowed");
+                                + "} is not a valid name: it must consist of 1 to 256 letters,"
+                                + " digits, hyphens or underscores");
             }
             placeholder.appendReplacement(result, value.toLowerCase(Locale.ROOT));
         }

@@ -8,8 +8,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The validator for the issuer, audience and validity period of a JWT (RFC 7519, section 4.1). It
- * applies Consul's defaults for missing claims.
+ * The validator for the issuer, audience and validity period of a JWT (RFC 7519, section 4.1). As
+ * in Consul, if the JWT states only one end of its validity period, the other end is derived from a
+ * configurable leeway.
  */
 final class ClaimsValidator {
     private static final Duration DEFAULT_LEEWAY = Duration.ofSeconds(150);

@@ -97,7 +97,7 @@ final class JwksCache {
         if (latest == null) {
             throw ApiException.rejected(
                     "failed to fetch the keys of auth method \"%s\" from its JWKSURL; see the "
-                            + "log of the leader",
+                            + "leader's log for the cause",
                     method.name());
         }
         return !latest.equals(cached) && anyMatch(latest, header, test);

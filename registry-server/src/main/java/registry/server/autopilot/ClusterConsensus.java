@@ -221,8 +221,8 @@ public final class ClusterConsensus implements Consensus {
                 log.warn("disk write is stalled: data_dir={}", config.dataDir());
             }
         }
-        // Update the identity before publishing, because a gossip change makes the other servers
-        // request this server's identity.
+        // Update the identity before publishing the gossip metadata. The other servers request this
+        // server's identity when they see the metadata change.
         identity = identity(facts);
         if (!facts.equals(published)) {
             members.publish(facts);
@@ -308,10 +308,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns the ID of the cluster that this server was told to join, so that the caller can
-     * ignore other clusters in gossip. This is the cluster ID that the live members at the join
-     * addresses advertise. Returns empty if those members advertise no ID or several IDs, or if
-     * this server has already cast a bootstrap vote.
+     * Returns the cluster ID that the live members at this server's join addresses advertise. The
+     * caller uses it to ignore other clusters in gossip. Returns empty if those members advertise
+     * no ID or several IDs, or if this server has already cast a bootstrap vote.
      */
     private Optional<String> clusterAtJoinAddresses() {
         Set<String> joinTargets = members.joinTargets();
@@ -392,10 +391,9 @@ public final class ClusterConsensus implements Consensus {
             voters.resetLeaderState();
             return false;
         }
-        // Do not change the membership while another cluster's claim to replace this one is
-        // undecided (see Succession). Autopilot could otherwise remove the recovered server from
-        // this cluster's Raft peers. Its absence would then count as evidence against the claim,
-        // even if the claim is valid.
+        // A server that was recovered with peers.json claims that its new cluster replaces this one
+        // (see Succession). Do not change the Raft peers while such a claim is undecided. If
+        // Autopilot removed the recovered server, the removal could disprove a valid claim.
         return !node.isReadyLeader() || !succession.hasPendingClaim() && voters.reconcile(node);
     }
 
@@ -421,9 +419,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Copies the list of replaced clusters from another server of this cluster if that server's
-     * list is longer. A server that joined after a {@code peers.json} recovery obtains the list
-     * this way.
+     * Updates the list of earlier clusters that this cluster has replaced. If another server of
+     * this cluster has a longer list, this server copies it. A server that joined after a {@code
+     * peers.json} recovery obtains the list this way.
      */
     private void learnPredecessors() {
         for (ServerIdentity server : responding()) {
@@ -435,8 +433,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Logs an error for each responding server that belongs to another cluster. Clusters never
-     * merge.
+     * Logs a rate-limited error for each responding server that belongs to another cluster.
+     * Clusters never merge.
      */
     private void reportOtherClusters() {
         for (ServerIdentity server : responding()) {
@@ -479,8 +477,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns whether a cluster requires a higher feature level than this server supports, and logs
-     * an error if it does.
+     * Returns whether the given cluster requires a higher feature level than this server supports.
+     * If so, logs a rate-limited error.
      */
     private boolean reportIfTooOld(String clusterId) {
         int required =

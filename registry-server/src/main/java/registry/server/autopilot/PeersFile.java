@@ -47,7 +47,7 @@ final class PeersFile {
         }
         if (!storage.hasHistory()) {
             throw new IOException(
-                    ("cannot recover with %s because this server has no Raft data; move the file to a server that has the cluster's data")
+                    ("cannot recover with %s because this server has no Raft data; remove the file, and run the recovery on a server that has the cluster's data")
                             .formatted(file));
         }
         String previousClusterId = storage.clusterId();

@@ -26,9 +26,10 @@ import registry.server.raft.RaftStorage;
  * A mapping from Raft IDs to nodes and addresses. This class is thread-safe.
  *
  * <p>Addresses from gossip are not trusted. A server is <em>verified</em> once it has reported its
- * identity on the RPC port, and the address and metadata from its latest report are used. For a
- * server that has not responded since this process started, the address stored on disk is used.
- * Gossip supplies the membership state, and the names of servers that have never responded.
+ * identity on the RPC port. This class uses the address and metadata from a verified server's
+ * latest report. For a server that has not responded since this process started, the address stored
+ * on disk is used. Gossip supplies the membership state, and the names of servers that have never
+ * responded.
  */
 final class ServerDirectory {
     private final ServerConfig config;
@@ -47,7 +48,10 @@ final class ServerDirectory {
 
     private volatile boolean changed = true;
 
-    /** The RPC addresses of the other Raft peers as stored on disk, keyed by Raft ID. */
+    /**
+     * The RPC addresses of the other Raft peers, keyed by Raft ID. This is the map that was last
+     * saved to disk or is being saved.
+     */
     private volatile SortedMap<String, InetSocketAddress> storedAddresses;
 
     /** The thread that performs the latest write of {@link #storedAddresses}. */
@@ -69,14 +73,15 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the addresses to poll: those of the servers in gossip and those of the Raft peers.
+     * Returns the RPC addresses to poll. They belong to the other servers that are known from
+     * gossip or are Raft peers.
      */
     Set<String> addressesToMonitor() {
         Set<String> addresses =
                 new HashSet<>(ServerIdentityPoller.proposedAddresses(members).keySet());
         storedAddresses.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
         // Also poll a server whose name or ID conflicts with this node's. Such a server is not in
-        // the member list, but it may be the original from which this server's disk was copied.
+        // the member list, but this server's disk may be a copy of that server's disk.
         members.conflictingMember()
                 .filter(MembershipView.Peer::server)
                 .ifPresent(rival ->
@@ -118,7 +123,7 @@ final class ServerDirectory {
 
     /**
      * Returns whether the server with this Raft ID has responded on the RPC port since this process
-     * started.
+     * started. Responses from servers of another cluster do not count.
      */
     boolean isVerified(String raftId) {
         return verified.containsKey(raftId);
@@ -142,9 +147,9 @@ final class ServerDirectory {
     /**
      * Returns the servers in gossip that advertise a Raft ID.
      *
-     * <p>If a server has reported that Raft ID on the RPC port, the report takes precedence over
-     * gossip. The reported metadata replaces the member's gossip metadata, and a member whose node
-     * ID or name differs from the report is omitted.
+     * <p>The identity that a server reports on the RPC port takes precedence over gossip. If a
+     * server has reported a member's Raft ID, the reported metadata replaces the member's gossip
+     * metadata. The member is omitted if its node ID or name differs from the report.
      */
     List<VoterChangePlanner.Candidate> candidates() {
         changed = false;
@@ -213,8 +218,8 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the address that a server last reported on the RPC port. Falls back to the address
-     * stored on disk, and returns null if there is none.
+     * Returns the RPC address from the last identity that a server reported. Falls back to the
+     * address stored on disk, and returns null if there is none.
      */
     @Nullable InetSocketAddress socketAddress(String raftId) {
         ServerIdentity server = verified.get(raftId);
@@ -289,7 +294,9 @@ final class ServerDirectory {
         return resolve(new Peer(raftId, "", "", true, true));
     }
 
-    /** Returns a copy of a Raft peer with its node ID, name and address filled in. */
+    /**
+     * Returns a copy of a Raft peer with its node ID, name and address filled in if they are known.
+     */
     Peer resolve(Peer peer) {
         if (peer.id().equals(storage.raftId())) {
             return new Peer(

@@ -22,8 +22,8 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
     private static final String VOTE = "founders";
 
     /**
-     * A vote to bootstrap a cluster with the given ID and initial voters. A server casts at most
-     * one vote per Raft ID.
+     * A vote to bootstrap a cluster with the given ID and initial voters. A server votes at most
+     * once for as long as it keeps its Raft ID.
      */
     record BootstrapVote(String clusterId, List<String> initialVoters) {
         static final BootstrapVote NONE = new BootstrapVote("", List.of());
@@ -53,8 +53,9 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
     }
 
     /**
-     * Returns the metadata to use for a server that has not responded on the RPC port. Only the
-     * cluster ID is taken from gossip. Returns empty if the server advertises no cluster ID.
+     * Returns the metadata to use for a server that has not responded on the RPC port. The result
+     * contains only the cluster ID, which is taken from gossip. Returns empty if the server
+     * advertises no cluster ID.
      */
     static Optional<ServerMetadata> unverified(MembershipView.Peer member) {
         return Optional.of(new ServerMetadata("", member.clusterId(), 0, BootstrapVote.NONE))

@@ -23,7 +23,8 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
  *
  * <p>A recovered server starts a new cluster and announces that this cluster replaces the old one.
  * The announcement is called a <em>claim</em>. A claim is false if the recovery ran on a copy of a
- * disk, and the old cluster is still in use. The old cluster evaluates a claim as follows:
+ * server's disk while the old cluster is still in use. The old cluster evaluates a claim as
+ * follows:
  *
  * <ol>
  *   <li>If one of its servers {@linkplain ServerIdentity#disproves disproves} the claim after the
@@ -41,8 +42,8 @@ import registry.rpc.membership.ServerIdentityPoller.Response;
  */
 final class Succession {
     /**
-     * How long this cluster has to disprove another cluster's claim to replace it. After this time,
-     * the claim is accepted.
+     * The time limit for disproving a claim that another cluster has replaced this one. After this
+     * time, the claim is accepted.
      */
     static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(15);
 
@@ -67,9 +68,9 @@ final class Succession {
     }
 
     /**
-     * Returns the IDs of the other clusters that keep running alongside this one because a recovery
-     * ran on a copy of a server's disk. Either the other cluster was recovered from a copy of one
-     * of this cluster's disks, or the reverse.
+     * Returns the IDs of the clusters that are copies of this cluster, or of which this cluster is
+     * a copy. A copy results from running a {@code peers.json} recovery on a copy of a server's
+     * disk. In that case, both clusters keep running.
      */
     Set<String> copies() {
         return Set.copyOf(copies);
@@ -81,8 +82,9 @@ final class Succession {
     }
 
     /**
-     * Returns the predecessors that this cluster still claims to replace. A predecessor is omitted
-     * if the recovery turned out to have run on a copy of one of its disks.
+     * Returns the earlier clusters that this cluster still claims to replace. An earlier cluster is
+     * omitted if the recovery is known to have used a copy of a server's disk instead of the
+     * original.
      */
     List<Predecessor> claims(List<Predecessor> predecessors) {
         return predecessors.stream()
@@ -91,8 +93,8 @@ final class Succession {
     }
 
     /**
-     * Evaluates the claims in the responses. If a claim to replace this cluster is accepted,
-     * returns the server that made the claim. Otherwise returns empty.
+     * Checks the responses for servers that claim to replace this cluster. Returns the first server
+     * whose claim is accepted, or empty if there is none.
      *
      * @param knownAddress returns the RPC address of a member of this cluster by its Raft ID
      */
@@ -124,9 +126,9 @@ final class Succession {
     }
 
     /**
-     * Withdraws this cluster's claim to replace the cluster of {@code other} if the recovery ran on
-     * a copy of that server's disk. This is the case if {@code other} is still running with the
-     * Raft ID that the recovered server had before the recovery.
+     * Checks whether this cluster was recovered from a copy of the disk of {@code other}. This is
+     * the case if {@code other} still uses the Raft ID that the recovered server had before the
+     * recovery. If so, withdraws this cluster's claim to replace the cluster of {@code other}.
      */
     private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
         if (self.claimOn(other.clusterId())

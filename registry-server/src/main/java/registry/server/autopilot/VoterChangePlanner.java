@@ -32,8 +32,8 @@ import registry.server.raft.MemberChange;
  *   <li>A server that has returned with a wiped disk replaces its previous Raft ID as soon as it
  *       has caught up.
  *   <li>Any other learner is promoted after it has been caught up for the server stabilization
- *       time. It replaces a dead voter if there is one. The promotion waits while a voter is
- *       unresponsive but may yet recover.
+ *       time. It replaces a dead voter if there is one and {@code min_quorum} allows the removal.
+ *       The promotion waits while a voter is unresponsive but may yet recover.
  * </ol>
  *
  * <p>A voter is <em>dead</em> if it is not alive in gossip and has stopped responding to the
@@ -97,8 +97,8 @@ record VoterChangePlanner(
                     || state != State.ALIVE
                             && state != State.FAILED
                             && !aliveVoters.contains(raftId)) {
-                // A voter that still responds to the leader is not removed just because gossip
-                // reports that it has left.
+                // The server has notified the leader that it is leaving, or gossip reports that it
+                // has left. A gossip report is ignored while a voter still responds to the leader.
                 leaving.add(raftId);
             } else if (state == State.ALIVE) {
                 alive.add(raftId);
@@ -142,10 +142,10 @@ record VoterChangePlanner(
                             ? List.of(remove)
                             : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
-                // This server has a wiped disk, and its previous Raft ID cannot be removed yet.
-                // One possible reason is that a new leader initially considers all voters alive.
-                // Delay the promotion, because the previous ID would otherwise remain as a dead
-                // voter and increase the quorum size.
+                // The candidate's disk was wiped, but its previous Raft ID cannot be removed yet.
+                // This can happen after an election, because a new leader initially considers all
+                // voters alive. Delay the promotion. Otherwise, the previous ID would remain as a
+                // dead voter and increase the quorum size.
                 continue;
             }
             if (!isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter()) {
@@ -176,10 +176,11 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns whether a voter is unresponsive, but not yet for long enough to count as dead.
-     * Promotions wait in that case. Adding a voter without removing the failed one would enlarge
-     * the quorum, and the next failure could cause an outage. Always returns false if {@code
-     * cleanup_dead_servers} is disabled.
+     * Returns whether any voter is unresponsive but does not yet count as dead. Always returns
+     * false if {@code cleanup_dead_servers} is disabled.
+     *
+     * <p>Promotions are postponed while such a voter exists. Adding a voter without removing the
+     * failed one would enlarge the quorum, so the next failure could cause an outage.
      */
     private boolean hasRecentlyUnresponsiveVoter() {
         return autopilot.cleanupDeadServers()
@@ -213,8 +214,8 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns the candidate's previous Raft ID if that ID is still a voter, and otherwise empty. A
-     * server gets a new Raft ID when its disk is wiped.
+     * Returns the candidate's previous Raft ID if that ID is still a voter but is no longer alive.
+     * Otherwise returns empty. A server gets a new Raft ID when its disk is wiped.
      */
     private Optional<String> findPreviousRaftId(
             Candidate candidate, Set<String> alive, BiPredicate<String, String> belongsToNode) {

@@ -43,10 +43,7 @@ final class VoterManager {
      */
     static final String UNREACHABLE_VOTERS_KEY = "unreached";
 
-    /**
-     * How long the leader may have no incoming connection from any voter before it transfers
-     * leadership.
-     */
+    /** The time after which the leader transfers leadership if no voter can connect to it. */
     private static final long UNREACHABLE_TIMEOUT_SECONDS = 10;
 
     /**
@@ -260,7 +257,7 @@ final class VoterManager {
                         return true;
                     }
                     OptionalInt level = node.members().featureLevel(raftId);
-                    // A learner's feature level is unknown while it is reconnecting. Assume that
+                    // While a learner is reconnecting, its feature level is unknown. Assume that
                     // the level is sufficient, so that the learner is not removed.
                     return planner.learners().contains(raftId)
                             ? level.orElse(required) >= required
@@ -352,8 +349,9 @@ final class VoterManager {
     }
 
     /**
-     * Starts a leadership transfer to a responsive, healthy voter that matches the predicate.
-     * Returns false if no transfer could be started.
+     * Starts a leadership transfer to a responsive voter that matches the predicate. Skips voters
+     * that gossip reports as not alive, and voters whose disk has stalled. Returns false if no
+     * transfer could be started.
      */
     private boolean transferToAny(JraftNode node, Predicate<String> isEligible) {
         Set<String> others = new TreeSet<>(node.members().aliveVoters());

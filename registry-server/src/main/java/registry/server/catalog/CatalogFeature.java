@@ -67,8 +67,8 @@ public final class CatalogFeature implements Feature {
                 new LeaderTask(
                         "elections",
                         term -> {
-                            // A single server elects itself whenever it starts, which is not worth
-                            // recording.
+                            // A single server elects itself whenever it starts, so its elections
+                            // are not recorded in the health history.
                             if (lastTerm.get() != term && server.consensus().peers().size() > 1) {
                                 server.internalProposer()
                                         .propose(
@@ -89,8 +89,8 @@ public final class CatalogFeature implements Feature {
 
     private static Predicate<Instance> visibleInstances(
             Authorizer caller, State state, ServerRequest request) {
-        // An unfiltered list of service names reveals nothing about nodes, so it does not require
-        // node:read.
+        // Without the node-meta and filter parameters, the list of service names reveals nothing
+        // about nodes. It therefore does not require node:read.
         if (request.route() == CatalogEndpoint.SERVICES
                 && !request.has("node-meta")
                 && !request.has("filter")) {

@@ -11,9 +11,9 @@ public sealed interface CatalogOp extends Op<Boolean> {
     /**
      * A command that registers a node, and optionally a service and checks.
      *
-     * @param byAgent whether the node's own agent sent the registration. If such a registration
-     *     creates the node, a serfHealth check is added. That check makes the leader monitor the
-     *     node even if the node is not a gossip member.
+     * @param byAgent whether the node's own agent sent the registration. If such a registration has
+     *     a node ID and creates the node, a serfHealth check is added. That check makes the leader
+     *     monitor the node even if the node is not a gossip member.
      */
     record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
         public Register(CatalogRegistration registration) {
@@ -21,8 +21,8 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
 
         /**
-         * Returns whether this command is an agent's own registration that has a node ID and names
-         * a node that is not yet in the catalog.
+         * Returns whether an agent is registering its own node, and that node is not yet in the
+         * catalog. Returns false if the registration has no node ID.
          */
         public boolean createsAgentNode(StateView state) {
             return byAgent

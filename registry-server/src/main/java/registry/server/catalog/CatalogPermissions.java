@@ -16,7 +16,8 @@ import registry.server.state.State;
 
 /**
  * The permission checks for catalog operations. Each check throws an exception of kind {@code
- * FORBIDDEN} if the caller lacks a permission. Source: Consul's ACL documentation
+ * FORBIDDEN} if the caller lacks a permission. The required permissions follow Consul's ACL
+ * documentation.
  */
 public final class CatalogPermissions {
     private CatalogPermissions() {}
@@ -156,8 +157,8 @@ public final class CatalogPermissions {
     }
 
     /**
-     * Requires write permission on every registered spelling of a service name, because names that
-     * differ only in case are one service.
+     * Requires write permission on the given service name and on every registered name that differs
+     * from it only in case. These names all refer to the same service.
      */
     private static void requireServiceWrite(State state, Authorizer caller, String name) {
         caller.require(Permission.write(Resource.SERVICE, name));

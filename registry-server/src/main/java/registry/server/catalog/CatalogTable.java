@@ -156,8 +156,8 @@ public final class CatalogTable {
     }
 
     /**
-     * Returns the Raft index since which all of the entry's checks have been passing. Call this
-     * only for an entry whose checks are all passing now.
+     * Returns the Raft index at which the instance last became healthy or was registered, whichever
+     * is later. Call this only for an entry whose checks are all passing now.
      */
     public static long passingIndex(StateView state, ServiceEntry entry) {
         String node = entry.node().node();

@@ -19,7 +19,7 @@ import registry.server.state.State;
 public record CoordinateEndpoint() {
     /**
      * The key of the index that blocking queries wait on. No command advances this index, so a
-     * blocking query always waits until it times out.
+     * coordinate update never wakes a blocking query.
      */
     private static final String INDEX_KEY = "coordinates";
 

@@ -115,7 +115,7 @@ public final class HealthHistoryTable {
             String to,
             String output) {
         if (time == null) {
-            // Imports have no wall-clock time and are not recorded; see Tx.wallClock.
+            // Imports and dry runs have no wall-clock time, so their changes are not recorded.
             return;
         }
         int namesLength =

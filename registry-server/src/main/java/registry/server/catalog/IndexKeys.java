@@ -25,8 +25,8 @@ public final class IndexKeys {
 
     /**
      * Returns the key that marks a node as imported from Consul and still waiting for its agent to
-     * register. The import marks only the nodes that have a serfHealth check. The leader does not
-     * deregister a marked node for being absent from gossip until a timeout has expired.
+     * register. The import marks only the nodes that have a serfHealth check. If a marked node is
+     * absent from gossip, the leader waits for a timeout before it deregisters the node.
      */
     public static String awaited(String node) {
         return "awaited/" + Keys.fold(node) + Keys.END;
@@ -34,7 +34,8 @@ public final class IndexKeys {
 
     /**
      * Returns the key under which the index of an instance's latest recovery is stored. A recovery
-     * is recorded when a check that was not passing starts to pass or is removed.
+     * is recorded when a check that was not passing starts to pass, is removed, or moves to another
+     * instance.
      *
      * @param serviceId the instance's ID, or an empty string for the checks of the node itself
      */

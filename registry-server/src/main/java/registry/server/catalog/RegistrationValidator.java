@@ -16,7 +16,8 @@ import registry.api.NodeService;
 import registry.server.state.Keys;
 
 /**
- * The validator of catalog registrations, which also fills in defaults. Source: Consul 1.9.8
+ * The validator of catalog registrations, which also fills in defaults. The rules are based on
+ * Consul 1.9.8.
  *
  * @param datacenter the default for registrations without a datacenter
  * @param typeOf derives a check's type from its definition; see {@code ServerConfig#typeOf}

@@ -13,7 +13,7 @@ import registry.rpc.BodyLimits;
  * affect existing callers.
  *
  * @param dataDir the node's data directory; the server shares its RocksDB database with the agent
- * @param address the advertised IP address; together with {@code rpcPort}, the RPC address
+ * @param address the advertised IP address, which forms the RPC address with {@code rpcPort}
  * @param reconnectTimeout how long a failed node stays in the catalog
  * @param typeOf derives the type of a check that is registered without one
  */
@@ -75,9 +75,8 @@ public record ServerConfig(
      *     larger than this value, the size of that snapshot is the threshold instead.
      * @param sessionTtlMin the shortest TTL that a session may have
      * @param autopilot the Autopilot configuration that applies until an operator sets one
-     * @param deadServerDelay how long a voter must be dead before Autopilot removes it even though
-     *     no other server has replaced it. The delay does not apply while the number of voters is
-     *     even.
+     * @param deadServerDelay how long a voter must be dead before Autopilot removes it without a
+     *     replacement. The delay does not apply while the number of voters is even.
      */
     public record Options(
             int bootstrapExpect,

@@ -37,9 +37,11 @@ import registry.server.state.Tx;
  *
  * <ul>
  *   <li>A client waits for at most {@link RequestId#WINDOW} writes.
- *   <li>Beyond {@link #MAX_CLIENT_BYTES} for one client, new results keep only their outcome.
- *   <li>Beyond {@link #MAX_LARGE_CLIENTS_BYTES}, older results keep only their outcome. If that is
- *       not enough, writes that need more space fail with {@code OVERLOADED}.
+ *   <li>If one client's results would exceed {@link #MAX_CLIENT_BYTES}, only the outcome of a new
+ *       write is stored, without its result value.
+ *   <li>If the table exceeds {@link #MAX_LARGE_CLIENTS_BYTES}, the result values of the least
+ *       recently active clients are dropped. If that is not enough, writes that need more space
+ *       fail with {@code OVERLOADED}.
  *   <li>When a new client is added, clients without a write for a day are removed. If the table is
  *       still full, the least recently active client is evicted.
  * </ul>
@@ -60,7 +62,8 @@ public final class DedupTable {
     static final int SMALL_CLIENT_BYTES = 4 << 10;
 
     /**
-     * The maximum total size of the results of all clients that exceed {@link #SMALL_CLIENT_BYTES}.
+     * The maximum combined size of the stored results of all large clients. A client is large if
+     * its results exceed {@link #SMALL_CLIENT_BYTES}.
      */
     static final int MAX_LARGE_CLIENTS_BYTES = 8 << 20;
 
@@ -102,7 +105,7 @@ public final class DedupTable {
                         : existing;
         if (id.number() < client.oldest()) {
             throw ApiException.rejected(
-                    "stale write rejected: the client has already completed this request");
+                    "stale write rejected: the client is no longer waiting for this write");
         }
         for (CachedResults.CompletedCommand done : client.done()) {
             if (done.number() == id.number() && done.part() == command.part()) {
@@ -125,11 +128,11 @@ public final class DedupTable {
         }
         CachedResults updated = withResult(client, command, stored, tx.time());
         if (updated.bytes() > SMALL_CLIENT_BYTES && !makeRoomForBytes(tx, updated)) {
-            // Throwing rolls back the command. A retry can safely apply it again, so no outcome
-            // has to be stored.
+            // Throwing rolls back the command. A retry can then safely apply the command again, so
+            // no outcome has to be stored.
             throw new ApiException(
                     ApiException.Kind.OVERLOADED,
-                    "too many write results have not been acknowledged by their clients, "
+                    "the cache of write results, which makes retries safe, is full; "
                             + "try again later");
         }
         tx.put(CLIENTS, updated);
@@ -137,8 +140,9 @@ public final class DedupTable {
     }
 
     /**
-     * Returns the stored outcome of a write as an exception to report to the client, or empty if no
-     * outcome is stored.
+     * Returns an exception that reports the stored outcome of a write to the client, or empty if no
+     * outcome is stored. For a write that was applied, the exception says that the response was
+     * lost.
      */
     public static Optional<ApiException> outcome(State state, RequestId id) {
         CachedResults client = state.table(CLIENTS).get(id.client());

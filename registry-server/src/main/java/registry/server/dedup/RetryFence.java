@@ -9,8 +9,8 @@ import registry.server.state.Op;
 import registry.server.state.State;
 
 /**
- * A guard that ensures that a retried write is reported as rejected only if none of its attempts
- * can succeed.
+ * A guard against reporting a retried write as rejected when an earlier attempt has succeeded or
+ * can still succeed.
  *
  * <p>An endpoint can reject a write without appending to the Raft log, for example because the
  * caller lacks a permission. If that write is a retry, an earlier attempt may have succeeded

@@ -9,7 +9,8 @@ import registry.server.state.ResultType;
  *
  * @param code identifies the command in the Raft log, from 1 to 127; never change or reuse a code
  * @param opClass the record that is encoded as the command's JSON
- * @param resultType stores the command's result for retries
+ * @param resultType the codec that stores the command's result, so that a retry gets the same
+ *     result
  * @param featureLevel the {@linkplain FeatureLevels feature level} that introduced the command
  */
 public record CommandType<R>(

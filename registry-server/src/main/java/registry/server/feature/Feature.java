@@ -37,7 +37,7 @@ public interface Feature {
         return List.of();
     }
 
-    /** Starts background work that also runs on followers. */
+    /** Starts background work that runs on every server, whether or not it is the leader. */
     default void start(ServerContext server) {}
 
     /** Stops all background work other than leader tasks. */

@@ -6,11 +6,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * The policy that memory admission control applies to a table.
  *
- * @param rejectsNewRowsWhenFull whether new rows are rejected while the heap of any server is three
- *     quarters full
- * @param rowBytes estimates the size of a row in bytes, or null if the table does not hold
- *     application data. The growth of application data is limited once the heap is five eighths
- *     full.
+ * @param rejectsNewRowsWhenFull whether new rows are rejected while the heap of any server is at
+ *     least three quarters full
+ * @param rowBytes a function that estimates the size of a row in bytes. It is null if the table
+ *     does not hold application data. The growth of application data is limited once the heap is
+ *     five eighths full.
  */
 public record MemoryAccounting<R>(
         boolean rejectsNewRowsWhenFull, @Nullable ToLongFunction<R> rowBytes) {
@@ -27,16 +27,15 @@ public record MemoryAccounting<R>(
 
     /**
      * Returns the policy for a table that may grow until the heap is three quarters full. Above
-     * that threshold, new rows are rejected, and updates may enlarge the existing rows by only a
-     * limited total amount.
+     * that threshold, new rows are rejected, and updates share a fixed budget for further growth.
      */
     public static <R> MemoryAccounting<R> untilFull() {
         return new MemoryAccounting<>(true, null);
     }
 
     /**
-     * Returns the policy for application data. Its growth is limited at a lower heap usage than
-     * that of other tables, which leaves room for the catalog.
+     * Returns the policy for application data. As the heap fills up, tables with this policy stop
+     * growing before other tables do. This leaves room for the catalog.
      */
     public static <R> MemoryAccounting<R> applicationData(ToLongFunction<R> rowBytes) {
         return new MemoryAccounting<>(true, rowBytes);

@@ -20,8 +20,8 @@ import registry.server.state.Op;
  * <p>A command consists of the format version (1 byte), the command code (1), the cluster time in
  * milliseconds (8), the leader's wall clock in milliseconds (8), and the op as JSON. A {@link
  * DedupOp} has the code {@link #DEDUP_CODE}, and its JSON is preceded by the length of the client
- * ID (1), the client ID, the write number (8), the oldest pending number (8), the part (4), and the
- * code of the wrapped op (1).
+ * ID (1), the client ID, the write number (8), the oldest pending number (8), the position of the
+ * command within its write (4), and the code of the wrapped op (1).
  */
 final class CommandCodec {
     private static final byte VERSION = 1;

@@ -256,8 +256,8 @@ public final class Fsm implements StateMachine {
     @Override
     public void load(InputStream in) throws IOException {
         if (heap.checkExceeds(heap.max() / 16 * 7)) {
-            // The heap cannot hold both the old and the new state, so discard the old one first.
-            // No queries are served while the state is empty.
+            // The heap may not have room for both the old and the new state, so discard the old one
+            // first. No queries are served while the state is empty.
             stateReplaced.run();
             store.discard();
         }

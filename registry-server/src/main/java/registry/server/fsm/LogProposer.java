@@ -50,9 +50,9 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     private Object submit(Op<?> command) {
-        // Start any pending lock-delays before appending this command. Waiting until now is safe,
-        // because a lock-delay affects only the commands that follow it. If the proposal that
-        // starts the delays fails, they stay pending, and their keys still cannot be acquired.
+        // Start any pending lock-delays before appending this command. They do not need to start
+        // earlier, because they affect only later commands. If starting them fails, they stay
+        // pending, and their keys still cannot be acquired.
         fsm.startLockDelays().ifPresent(this::append);
         return await(append(command));
     }

@@ -27,7 +27,7 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
-/** The {@code /v1/health} endpoints. Source: Consul 1.9.8 */
+/** The {@code /v1/health} endpoints, compatible with Consul 1.9.8. */
 public final class HealthEndpoint {
 
     public static final ServerRoute<HealthEndpoint> NODE =
@@ -233,8 +233,8 @@ public final class HealthEndpoint {
     /**
      * Returns a filter for the changes that match the {@code service}, {@code node} and {@code
      * check} parameters. With the {@code node-checks} flag, {@code service} also matches changes to
-     * node-level checks on the nodes that run or have run the service. Leader elections are
-     * accepted only with the {@code elections} flag, regardless of the other parameters.
+     * node-level checks on the nodes that run or have run the service. The {@code elections} flag
+     * alone determines whether leader elections are included.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
         Predicate<HealthChange> serviceFilter =
@@ -279,7 +279,8 @@ public final class HealthEndpoint {
         } catch (NumberFormatException notANumber) {
             // Fall through to the error below.
         }
-        throw ApiException.badRequest("Invalid limit \"" + value + "\": expected a number above 0");
+        throw ApiException.badRequest(
+                "Invalid limit \"" + value + "\": expected a positive integer");
     }
 
     private static Predicate<HealthChange> matchesParam(

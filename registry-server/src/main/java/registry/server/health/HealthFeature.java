@@ -4,7 +4,7 @@ import java.util.List;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
 
-/** The feature that provides the {@code /v1/health} and {@code /v1/internal/ui} endpoints. */
+/** The feature that provides Consul's {@code /v1/health} and {@code /v1/internal/ui} endpoints. */
 public final class HealthFeature implements Feature {
 
     @Override

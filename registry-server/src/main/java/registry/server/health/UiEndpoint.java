@@ -38,8 +38,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/internal/ui} endpoints: nodes with their services and checks, and service
- * summaries. Source: Consul 1.9.8
+ * The {@code /v1/internal/ui} endpoints. They serve nodes with their services and checks, service
+ * summaries, and the current indexes. The node and service responses follow Consul 1.9.8.
  */
 public final class UiEndpoint {
 
@@ -131,7 +131,7 @@ public final class UiEndpoint {
                 CatalogTable.checksOn(state, node.node()));
     }
 
-    /** The summary of a service. The service mesh fields are always empty. */
+    /** The summary of a service. The gateway and proxy fields are always empty or false. */
     private record Summary(
             @JsonInclude(JsonInclude.Include.NON_EMPTY) String kind,
             String name,

@@ -62,8 +62,9 @@ public final class KvTable {
     }
 
     /**
-     * Adjusts a restored pair so that its lock index never decreases. If the restore gives the lock
-     * to a different session, this counts as a new acquisition and increases the lock index.
+     * Adjusts a restored pair so that its lock index never decreases. Restoring a held lock counts
+     * as a new acquisition and increases the lock index, unless the current pair has the same
+     * session and lock index.
      */
     private static KvPair restorePair(
             KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {
@@ -140,8 +141,8 @@ public final class KvTable {
 
     /**
      * Returns whether any tombstone or lock-delay has expired by {@code time}. A tombstone expires
-     * when it is {@code ttlMillis} old. A lock-delay counts as expired once it has reached its end
-     * time, even if it is still pending.
+     * when it is {@code ttlMillis} old. A lock-delay counts as expired once its {@link
+     * LockDelay#until} time is reached, even if the delay has not been started yet.
      */
     public static boolean hasExpired(StateView state, long time, long ttlMillis) {
         return state.table(TOMBSTONES).rows().values().stream()

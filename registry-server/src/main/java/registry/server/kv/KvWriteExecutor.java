@@ -103,7 +103,7 @@ public record KvWriteExecutor(Tx tx) {
         return true;
     }
 
-    /** Deletes all keys with the prefix, and leaves a single tombstone for the whole tree. */
+    /** Deletes all keys with the prefix. If there were any, leaves one tombstone for the prefix. */
     private boolean deleteTree(String prefix) {
         Collection<KvPair> pairs = KvTable.list(tx, prefix);
         pairs.forEach(this::remove);

@@ -10,8 +10,8 @@ import registry.server.state.Deterministic;
  * timestamp of the releasing command. {@link KvWriteExecutor#releaseLocks} therefore creates a
  * <em>pending</em> delay, which does not expire, and {@link KvOp.StartLockDelays} starts it.
  *
- * @param until the end of the delay as {@link registry.server.state.State#time}; a lower bound
- *     while the delay is pending
+ * @param until the end of the delay on the clock of {@link registry.server.state.State#time}. While
+ *     the delay is pending, this is the earliest possible end.
  * @param pendingIndex the index of the release while the delay is pending, otherwise 0
  */
 @Deterministic

@@ -7,7 +7,8 @@ import registry.server.state.Deterministic;
  * decrease.
  *
  * @param key the deleted key, or the prefix of a deleted tree
- * @param time the time of the deletion, as {@link registry.server.state.State#time}
+ * @param time the {@linkplain registry.server.state.State#time cluster time} of the deletion, in
+ *     milliseconds
  */
 @Deterministic
 public record Tombstone(String key, long index, long time) {}

@@ -56,7 +56,10 @@ public final class CatalogMembers implements MembershipView {
     private final LongSupplier nanoTime;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
-    /** The time at which each member began to conflict with the catalog, by member name. */
+    /**
+     * The {@link System#nanoTime} at which each member began to conflict with the catalog, by
+     * member name.
+     */
     private Map<String, Long> conflictSince = Map.of();
 
     public CatalogMembers(
@@ -95,9 +98,9 @@ public final class CatalogMembers implements MembershipView {
             if (isAlive && aclEnabled && claimsExternalNode(catalog, node, member)) {
                 warn(
                         member,
-                        "this member's name or ID belongs to a catalog node that has no agent; "
-                                + "deregister that node, or give the agent a token with node:write "
-                                + "permission for that node");
+                        "an external node (a catalog node without an agent) already has this "
+                                + "member's name or ID; deregister that node, or give the agent "
+                                + "a token with node:write permission for that node");
             } else if (!isAlive) {
                 if (!isExternal(catalog, node, member)) {
                     view.add(member);
@@ -145,9 +148,9 @@ public final class CatalogMembers implements MembershipView {
 
     /**
      * Records that a member conflicts with the catalog, and returns a copy of the member with the
-     * state that the reconciler should see. Until the conflict has lasted for {@code
-     * CONFIRMATION_DELAY}, that state is {@code STARTING}, which the reconciler ignores. After
-     * that, the state is the one given in {@code confirmed}.
+     * state that the reconciler should see. The copy has the state {@code confirmed} once the
+     * conflict has lasted for {@code CONFIRMATION_DELAY}. Until then it has the state {@code
+     * STARTING}, which the reconciler ignores.
      */
     private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = nanoTime.getAsLong();

@@ -10,9 +10,9 @@ import registry.server.raft.Consensus;
  */
 public record ClusterMembers(Consensus consensus) {
     /**
-     * Returns whether a member announces the ID of another cluster. One exception applies after a
-     * recovery with {@code peers.json}. A client agent that still announces the ID of the replaced
-     * cluster is not foreign, because it will soon switch to this cluster.
+     * Returns whether a member announces the ID of another cluster. After a recovery with {@code
+     * peers.json}, a client agent may still announce the ID of the replaced cluster. Such an agent
+     * is not foreign, because it will soon switch to this cluster.
      */
     public boolean isForeign(MembershipView.Peer member) {
         String localId = consensus.clusterId();

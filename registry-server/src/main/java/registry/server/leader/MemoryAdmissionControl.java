@@ -45,16 +45,16 @@ public final class MemoryAdmissionControl implements Proposer {
 
     /**
      * The metadata key under which a server reports its maximum heap size in MB. The value ends
-     * with {@link #FULL} while the heap is three quarters full.
+     * with {@link #FULL} while live data fills more than three quarters of the heap.
      */
     public static final String FACT = "heap";
 
     private static final String FULL = " full";
 
     /**
-     * The maximum number of bytes that a command may add and still count as small. Small commands,
-     * such as lock acquisitions, may use the whole allowance. Larger commands may use only half of
-     * it.
+     * The maximum number of bytes that a command may add and still count as small. When memory is
+     * low, small commands such as lock acquisitions may use the whole growth allowance (see the
+     * class comment). Larger commands may use only half of the allowance.
      */
     private static final int SMALL_BYTES = 2 * MemoryAccounting.ROW_OVERHEAD_BYTES;
 
@@ -79,7 +79,7 @@ public final class MemoryAdmissionControl implements Proposer {
 
     /**
      * The number of bytes that updates have added to existing rows while the heap was three
-     * quarters full. Application data and exempt tables are not counted.
+     * quarters full. Only tables with the {@link MemoryAccounting#untilFull} policy are counted.
      */
     @GuardedBy("this")
     private long updatedBytes;
@@ -128,7 +128,8 @@ public final class MemoryAdmissionControl implements Proposer {
     @GuardedBy("this")
     private boolean exceedsLimit(Op<?> op, Heap heap) {
         if (op instanceof RestoreOp.Commit restore) {
-            // The old state and the archive stay in memory until the restore is complete.
+            // The restored rows must fit in addition to the current heap usage, because the old
+            // state and the archive stay in memory until the restore is complete.
             long needed = RestoreTable.heapBytes(store.current(), restore.restore());
             return localHeap.checkExceeds(heap.max / 16 * 15 - needed);
         }
@@ -156,8 +157,8 @@ public final class MemoryAdmissionControl implements Proposer {
             return true;
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
-        // Large updates may use only half of the allowance. The other half is reserved for small
-        // updates such as check results.
+        // Updates may add a total of 1/16 of the heap. Large updates may use only half of that
+        // amount, to leave room for small updates such as check results.
         if (updated > 0 && updatedBytes + updated > heap.max / (updated > SMALL_BYTES ? 32 : 16)) {
             return true;
         }
@@ -167,8 +168,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the number of bytes that a command adds to tables that do not hold application data.
-     * Only tables that reject new rows on a full heap are counted.
+     * Returns the number of bytes that a command adds to the tables with the {@link
+     * MemoryAccounting#untilFull} policy.
      */
     private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()
@@ -196,7 +197,10 @@ public final class MemoryAdmissionControl implements Proposer {
                                 && size(after, table) > size(before, table));
     }
 
-    /** Returns the number of bytes that a written row adds to the application data. */
+    /**
+     * Returns the estimated number of bytes that a written row adds to the application data. The
+     * result is negative if the row replaces a larger one.
+     */
     private <R> long applicationGrowth(State before, Tx.Change<R> change) {
         R replaced = replaced(before, change);
         return applicationBytes(change)

@@ -58,15 +58,18 @@ final class NodeProber {
         this.nanoTime = nanoTime;
     }
 
-    /** Returns whether the last probe of the node failed. */
+    /**
+     * Returns whether the last completed probe of the node failed. Also starts the next probe if it
+     * is due.
+     */
     boolean isFailing(Node node) {
         return poll(node).isFailing();
     }
 
     /**
      * Returns whether the node's probes have been failing continuously for at least the failure
-     * timeout. The timeout is longer if the host is up and only the agent is down, so that the
-     * agent has time to restart.
+     * timeout. If the host is up and only the agent is down, a longer timeout gives the agent time
+     * to restart.
      */
     boolean hasTimedOut(Node node) {
         Target target = poll(node);
@@ -78,7 +81,7 @@ final class NodeProber {
     }
 
     /**
-     * Forgets the nodes that were not queried in this round.
+     * Stops probing the nodes whose status was not requested in this round.
      *
      * @return whether any node is still being probed
      */

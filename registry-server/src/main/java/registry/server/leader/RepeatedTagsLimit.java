@@ -19,8 +19,8 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * A proposer that limits the total length of an instance's tags multiplied by the number of its
- * checks.
+ * A proposer that limits the product of two values for each service instance: the total length of
+ * its tags and the number of its checks.
  *
  * <p>Snapshots and responses repeat the tags of an instance in each of its checks, so they can
  * become very large. {@link MemoryAdmissionControl} does not detect this, because the checks share
@@ -66,8 +66,8 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
             Instance old = before.get(CatalogTable.INSTANCES, instance.key());
             if (length > MAX_LENGTH && length > repeatedLength(before, old)) {
                 throw ApiException.badRequest(
-                        "Invalid service \"%s\": the total length of its tags multiplied by the"
-                                + " number of its checks is too large (%d > %d characters); use fewer "
+                        "Invalid service \"%s\": the total length of its tags, multiplied by the"
+                                + " number of its checks, is too large (%d > %d characters); use fewer "
                                 + "tags or checks",
                         instance.service().id(), length, MAX_LENGTH);
             }

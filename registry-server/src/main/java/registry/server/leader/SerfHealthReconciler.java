@@ -44,7 +44,7 @@ import registry.server.state.StateStore;
  *
  * <ul>
  *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
- *       critical when its probes have failed for about as long as gossip would have waited.
+ *       critical once its probes have failed for about as long as gossip takes to detect a failure.
  *   <li>Gossip already considered the member failed or left when the term began. This server may
  *       have been partitioned and hold an outdated record, so a probe must confirm the record.
  *   <li>Gossip has dropped the member or reports it as left, but the node is bound to an agent's
@@ -65,15 +65,15 @@ public final class SerfHealthReconciler {
 
     /**
      * The period at the start of a term in which the leader does not trust gossip about members
-     * that have failed or left. A probe must confirm that such a member is gone. The leader's
-     * gossip records may be outdated if it was partitioned before the election.
+     * that have failed or left. That gossip may be outdated if the leader was partitioned before
+     * the election. A probe must therefore confirm that such a member is gone.
      */
     private static final Duration TERM_START_PERIOD = Duration.ofSeconds(2);
 
     /**
      * How long the leader waits before it probes a new node that has a serfHealth check but no node
-     * ID. Such a node was registered through the catalog API and has no agent. The value is the
-     * longest time that Consul keeps such a node before removing it.
+     * ID. Such a node was registered through the catalog API and has no agent. The value matches
+     * Consul, which removes such a node within 60 seconds.
      */
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
@@ -103,8 +103,8 @@ public final class SerfHealthReconciler {
     private final Map<String, Long> unknownSince = new HashMap<>();
 
     /**
-     * The members that were in the failed state during the previous run. If gossip has since
-     * dropped one of them, its node is deregistered.
+     * The names of the members that were last seen in the failed state. After gossip drops one of
+     * these members, its node is deregistered as soon as {@link #mayDeregister} allows it.
      */
     private final Set<String> failed = new HashSet<>();
 
@@ -288,8 +288,8 @@ public final class SerfHealthReconciler {
      * serfHealth check reserves the name for the stored ID, so this method removes that check.
      * Removing the check also invalidates the sessions of the previous agent.
      *
-     * <p>The stored ID must be stale, because names are unique in gossip. A stale ID is left behind
-     * when a snapshot is restored or a host is reinstalled.
+     * <p>Names are unique in gossip, so the agent with the stored ID no longer uses this name. An
+     * outdated ID is left behind when a snapshot is restored or a host is reinstalled.
      */
     private void releaseName(State state, @Nullable Node node, MembershipView.Peer member) {
         if (node != null
@@ -321,9 +321,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Rejects a member that would take over the node of another agent. This is the case if the
-     * member's ID belongs to a node with a different name, and that node is bound to a token other
-     * than the member's.
+     * Rejects a member that would take over the node of another agent. This happens if a node with
+     * a different name already has the member's ID and is bound to another agent's token.
      */
     private static void rejectForeignId(State state, MembershipView.Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());
@@ -336,7 +335,7 @@ public final class SerfHealthReconciler {
             throw ApiException.rejected(
                     "node ID %s already belongs to node %s, which is bound to a different "
                             + "agent's token; if the node was renamed, deregister its old name "
-                            + "from the catalog; if these are two hosts, give each its own ID",
+                            + "from the catalog; if these are two hosts, give each a unique node_id",
                     member.id(), node);
         }
     }
@@ -396,10 +395,11 @@ public final class SerfHealthReconciler {
 
     /**
      * Probes a node that is unknown to gossip, and marks it critical once the probes have failed
-     * for long enough.
+     * for long enough. A new node without a node ID is not probed yet.
      *
-     * @param isNew whether the node first became unknown during this term and less than {@code
-     *     AGENTLESS_GRACE_PERIOD} ago. A new node without an ID is not probed yet.
+     * @param isNew whether the node became unknown to gossip within the last
+     *     {@code AGENTLESS_GRACE_PERIOD}. False if the node was already unknown when this leader's
+     *     term began.
      */
     private void probeUnknown(String name, boolean isNew) {
         Node node = nodeUnlessCritical(name);

@@ -145,7 +145,7 @@ public record OperatorEndpoint(
                         .orElse(matches.getFirst());
         if (peer.responsive() && isAlive(peer)) {
             throw ApiException.rejected(
-                    "server \"%s\" is alive and would be added again automatically after its removal; run \"registry "
+                    "cannot remove server \"%s\" because it is alive and would be added again automatically; run \"registry "
                             + "leave\" on that server instead",
                     peer.peer().node());
         }

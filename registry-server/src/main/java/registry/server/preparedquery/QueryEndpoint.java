@@ -133,10 +133,10 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     /**
      * Checks that the caller may create, change or delete a query.
      *
-     * <p>A query without a name belongs to a session, and Consul requires no permission for such a
-     * query. This implementation requires either {@code session:write} on the session's node or
-     * {@code query:write}, so that an anonymous client cannot fill the store with queries. The
-     * application that owns the session already has {@code session:write}.
+     * <p>An unnamed query that is not a template belongs to a session. Consul requires no
+     * permission for such a query. This implementation requires either {@code session:write} on the
+     * session's node or {@code query:write}, so that an anonymous client cannot fill the store with
+     * queries. The application that owns the session already has {@code session:write}.
      *
      * @param requestedName the query name or ID from the request, for use in the error message
      */
@@ -157,8 +157,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     /**
      * Returns the ID of the query in the path, after checking that the query exists and that the
-     * caller may change it. The state machine also checks that the query exists. It is checked here
-     * too, so that an unknown ID is reported before any validation error.
+     * caller may change it. The state machine repeats the existence check, but checking here
+     * reports an unknown ID before any validation error.
      */
     private static String authorizedQueryId(State state, Authorizer caller, ServerRequest request) {
         String id = Keys.fold(request.name());

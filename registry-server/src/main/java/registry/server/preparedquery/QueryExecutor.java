@@ -25,8 +25,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * An executor that selects and orders the instances that a prepared query returns. Source: Consul
- * 1.9.8
+ * The selection and ordering of the instances that a prepared query returns, based on the behavior
+ * of Consul 1.9.8.
  */
 final class QueryExecutor {
 

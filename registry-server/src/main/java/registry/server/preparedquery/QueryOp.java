@@ -56,9 +56,9 @@ public sealed interface QueryOp extends Op<String> {
     }
 
     /**
-     * Rejects a query whose name equals the name or ID of another query. Queries are looked up by
-     * name or ID, so the lookup would be ambiguous. Also rejects a second template with an empty
-     * name, because such a template matches every name.
+     * Rejects a query whose name equals the name of another query or the ID of any stored query.
+     * Queries are looked up by name or ID, so the lookup would be ambiguous. Also rejects a second
+     * template with an empty name, because such a template matches every name.
      */
     private static void rejectAlias(Tx tx, PreparedQuery query) {
         String name = Keys.fold(query.name());

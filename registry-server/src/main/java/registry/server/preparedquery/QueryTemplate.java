@@ -32,7 +32,8 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     /**
      * Validates and compiles a template.
      *
-     * @throws ApiException with Consul's message if the template is invalid
+     * @throws ApiException if the template is invalid or has more than {@code MAX_VARIABLES}
+     *     variables
      */
     static QueryTemplate compile(PreparedQuery query) {
         String type = query.template().type();

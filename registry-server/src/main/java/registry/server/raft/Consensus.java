@@ -79,10 +79,10 @@ public interface Consensus extends AutoCloseable {
     String leaderAddress();
 
     /**
-     * Returns an upper bound for the age of the local state, in milliseconds. The result is 0 on a
-     * leader that has heard from a quorum within one election timeout. It is {@link #NEVER} until
-     * this process has caught up with a leader. Any state that is read after this call is at least
-     * that recent.
+     * Returns an upper bound for the age of the local state, in milliseconds. The bound applies to
+     * any state that is read after this call. The result is 0 on a leader that has heard from a
+     * quorum within one election timeout. It is {@link #NEVER} until this process has caught up
+     * with a leader.
      */
     long lastContactMillis();
 

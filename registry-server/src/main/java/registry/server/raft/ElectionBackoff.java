@@ -19,14 +19,14 @@ final class ElectionBackoff {
     private static final long DECAY_INTERVAL_NANOS = 5_000_000_000L;
 
     /**
-     * A new term this soon after the previous one suggests that the leader was slow rather than
-     * down.
+     * The window for detecting repeated elections. If two terms start within this time, the leader
+     * was probably slow rather than down.
      */
     private static final long REPEATED_ELECTION_WINDOW_NANOS = 30_000_000_000L;
 
     /**
-     * The delay above which a timer counts as late. It is below the minimum election timeout of 300
-     * ms.
+     * The delay above which a timer counts as late. This threshold is shorter than the minimum
+     * election timeout of 300 ms.
      */
     private static final long TIMER_DELAY_THRESHOLD_NANOS = 200_000_000;
 

@@ -182,13 +182,13 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Proposes a command as described in {@link Consensus#propose}. A large command may block until
-     * there is room in the queue.
+     * Proposes a command as described in {@link Consensus#propose}. For a large command, this
+     * method may block until there is room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command) {
-        // Reject the command if this leader is still applying entries of earlier terms, for two
-        // reasons. The command was validated against an outdated state, and the followers could
-        // apply it long before the leader does.
+        // Reject the command if this leader is still applying entries of earlier terms. In that
+        // case, the command was validated against an outdated state. Also, the followers could
+        // apply the command long before the leader does.
         if (closed || !hasAppliedEarlierTerms() || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
@@ -233,8 +233,8 @@ public final class JraftNode implements AutoCloseable {
     /** Runs JRaft's read index protocol. See {@link Consensus#readIndex}. */
     public CompletableFuture<Void> readIndex() {
         if (isReadyLeader() && fsm.isSoleVoter()) {
-            // A sole voter has applied every acknowledged command, and no other server can be the
-            // leader.
+            // If this server is the only voter, it has applied every acknowledged command, and no
+            // other server can be the leader.
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> read = new CompletableFuture<>();
@@ -398,9 +398,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot, unless no entry has been applied since the last snapshot. JRaft must not be
-     * called in that case, because it would skip the snapshot but still truncate the log up to the
-     * last one.
+     * Takes a snapshot if an entry has been applied since the previous snapshot. JRaft must not be
+     * called without a new entry, because it would skip the snapshot but still truncate the log up
+     * to the previous snapshot.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {

@@ -48,8 +48,8 @@ final class JraftOptions {
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException("failed to load JRaft", e);
         }
-        // Load the protobuf message types now. A later failure would only be logged by a JRaft
-        // thread.
+        // Load the protobuf message types now. If they were loaded later on a JRaft thread, a
+        // failure would only be logged.
         ProtobufMsgFactory.load();
         ThreadPoolsFactory.registerThreadPool(
                 GROUP,

@@ -78,8 +78,8 @@ public final class JraftRpcFactory implements RaftRpcFactory {
         }
 
         /**
-         * Always fails. JRaft calls this method only to ping a peer that is not connected, and
-         * connections are opened by {@link RaftConnections} instead.
+         * Always fails. JRaft calls this method only to ping a peer that is not connected. The ping
+         * is not needed, because {@link RaftConnections} opens the connections.
          */
         @Override
         public Object invokeSync(

@@ -21,8 +21,8 @@ import registry.common.util.ByteArrays;
 
 /**
  * An adapter that passes committed commands to the {@link StateMachine} on JRaft's state machine
- * thread. An exception from the state machine is fatal, because continuing could make this server's
- * state diverge from that of the other servers.
+ * thread. An exception while applying a command is fatal, because continuing could make this
+ * server's state diverge from that of the other servers.
  */
 final class JraftStateMachine extends StateMachineAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(JraftStateMachine.class);
@@ -59,8 +59,8 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns the term in which this server is the leader, or 0 if it is not the leader or has not
-     * yet applied an entry of that term.
+     * Returns the current term if this server is the leader and has applied an entry of that term.
+     * Otherwise returns 0.
      */
     long leadingTerm() {
         return leadingTerm;

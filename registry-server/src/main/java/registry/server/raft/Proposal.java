@@ -78,7 +78,7 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     static ApiException tooLarge(int bytes) {
         return new ApiException(
                 Kind.TOO_LARGE,
-                "write of %d bytes is too large, the limit is %d bytes"
+                "write of %d bytes is too large: the limit is %d bytes"
                         .formatted(bytes, RaftConnections.MAX_COMMAND_BYTES));
     }
 

@@ -59,8 +59,8 @@ final class RaftConnections implements AutoCloseable {
     static final byte PROTOCOL_ID = 1;
 
     /**
-     * The size of the largest command that can be replicated. A frame must hold the command and its
-     * header.
+     * The size of the largest command that can be replicated. It is lower than the frame size
+     * limit, because the message header must fit into the same frame.
      */
     static final int MAX_COMMAND_BYTES = 7 << 20;
 
@@ -89,7 +89,8 @@ final class RaftConnections implements AutoCloseable {
     private final Transport transport;
 
     /**
-     * A future that is incomplete while replies are deferred; see {@link #runWithRepliesDeferred}.
+     * A future that must complete before replies from peers are delivered to JRaft. It is
+     * incomplete only during {@link #runWithRepliesDeferred}.
      */
     private volatile CompletableFuture<Void> replyGate = CompletableFuture.completedFuture(null);
 
@@ -104,7 +105,10 @@ final class RaftConnections implements AutoCloseable {
     private volatile Runnable onLeaderMessage = () -> {};
     private volatile BooleanSupplier isRaftBlocked = () -> false;
 
-    /** The request handler threads. They are platform threads because handlers block on fsync. */
+    /**
+     * The threads that run response callbacks and handle requests other than AppendEntries. They
+     * are platform threads because handlers block on fsync.
+     */
     private final ExecutorService workers =
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().daemon().name("raft-rpc-", 0).factory());

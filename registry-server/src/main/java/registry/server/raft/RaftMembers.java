@@ -39,9 +39,9 @@ public record RaftMembers(
         RaftListener listener) {
     /**
      * The number of election timeouts that a leader waits for a quorum to respond before it steps
-     * down. After the first timeout, the other servers may already elect a new leader. Stepping
-     * down is delayed because the responses may only be late, for example on an overloaded host.
-     * Waiting for late responses is faster than holding an election on such a host.
+     * down. On an overloaded host, responses may be late rather than lost, and waiting for them is
+     * faster than holding an election. The other servers can still elect a new leader after the
+     * first timeout.
      */
     private static final int STEP_DOWN_TIMEOUT_FACTOR = 3;
 
@@ -112,7 +112,8 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the term of an entry from the log or the newest snapshot, or 0 if neither records it.
+     * Returns the term of the entry at {@code index}, or 0 if neither the log nor the newest
+     * snapshot records that term.
      */
     private long termOf(long index) {
         RaftSnapshotStore.StoredSnapshot newest = services.storage().snapshots().newest();
@@ -144,7 +145,7 @@ public record RaftMembers(
         return services.connections().lastIndexOf(raftId) >= index;
     }
 
-    /** Notifies the other servers that this server is leaving. */
+    /** Notifies the connected servers that this server is leaving. */
     public void announceLeave() {
         services.connections().announceLeave();
     }
@@ -178,7 +179,7 @@ public record RaftMembers(
         return otherVoters(id -> !services.connections().isConnected(id));
     }
 
-    /** Returns the Raft IDs of the voters that have a connection to this server's RPC port. */
+    /** Returns the Raft IDs of the other voters that are connected to this server's RPC port. */
     public Set<String> votersWithIncomingConnection() {
         return otherVoters(services.connections()::hasIncomingConnection);
     }
@@ -218,19 +219,20 @@ public record RaftMembers(
 
     /**
      * Returns whether this server is the leader and a quorum has responded to a request that was
-     * sent within the last election timeout. No other server can have become the leader in that
-     * time.
+     * sent within JRaft's lease timeout. That timeout is slightly shorter than the election
+     * timeout, so no other server can have become the leader in that time.
      */
     boolean holdsLease() {
         return node.query(() -> node.listAlivePeers().size() > node.listPeers().size() / 2, false);
     }
 
     /**
-     * Returns whether this server is the leader and a quorum has responded within the last {@code
-     * STEP_DOWN_TIMEOUT_FACTOR} election timeouts. This condition is weaker than holding the
-     * {@linkplain #holdsLease lease}. On a slow link, for example, responses may arrive too late to
-     * renew the lease. Such a leader still commits writes and is not replaced, so it must also
-     * serve reads.
+     * Returns whether this server is the leader and a quorum has responded within the last
+     * {@code STEP_DOWN_TIMEOUT_FACTOR} election timeouts.
+     *
+     * <p>This condition is weaker than holding the {@linkplain #holdsLease lease}. On a slow link,
+     * responses may arrive too late to renew the lease. A leader in that situation still commits
+     * writes and is not replaced, so it must also serve reads.
      */
     boolean hasQuorumContact() {
         return holdsLease()
@@ -240,9 +242,10 @@ public record RaftMembers(
 
     /**
      * Returns whether JRaft's quorum check may run now. That check makes the leader step down after
-     * a single election timeout without a quorum, which is too soon. The check is therefore allowed
-     * in only two cases: a quorum has responded recently, or no quorum has responded for {@link
-     * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts (including backoff).
+     * a single election timeout without a quorum, which is too soon. The check is therefore skipped
+     * while a quorum is late to respond. It runs again when a quorum responds, or after {@link
+     * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts without a quorum. Election backoff lengthens
+     * these timeouts.
      */
     boolean shouldCheckQuorum() {
         long quorumContactMillis;

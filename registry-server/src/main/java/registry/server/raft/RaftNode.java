@@ -19,8 +19,8 @@ final class RaftNode extends NodeImpl {
     private static final long LOCK_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * Whether the last attempt to take the lock failed. While this is true, further attempts do not
-     * wait for the lock.
+     * Whether the last attempt to take JRaft's read lock on this node failed. While this is true,
+     * further attempts do not wait for the lock.
      */
     private volatile boolean stalled;
 

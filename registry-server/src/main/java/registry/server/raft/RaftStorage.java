@@ -58,7 +58,7 @@ public final class RaftStorage {
      * it to bootstrap a cluster.
      *
      * @param store the database, which the caller remains responsible for closing
-     * @param nodeName the name of this node, from which half of a new Raft ID is derived; see
+     * @param nodeName the name of this node. A new Raft ID starts with a hash of this name; see
      *     {@link #belongsToNode}
      * @throws DamagedDatabaseException if log entries, a required snapshot or the Raft ID are
      *     missing
@@ -200,7 +200,7 @@ public final class RaftStorage {
         return predecessors;
     }
 
-    /** Durably stores the list that {@code predecessors()} returns. */
+    /** Durably stores the earlier clusters that this cluster has replaced, oldest first. */
     public void setPredecessors(List<Predecessor> replaced) {
         log.writeMeta(
                 Map.of(

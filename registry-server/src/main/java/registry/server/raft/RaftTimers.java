@@ -42,16 +42,13 @@ public final class RaftTimers implements RaftTimerFactory {
 
     private static final Map<String, ElectionBackoff> BACKOFFS = new ConcurrentHashMap<>();
 
-    /**
-     * The condition that each node has registered with {@code setQuorumCheckCondition}, by node
-     * name.
-     */
+    /** The condition that must be true before a node runs its quorum check, by node name. */
     private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS =
             new ConcurrentHashMap<>();
 
     /**
-     * Registers a condition that postpones a node's quorum check for as long as it returns false.
-     * Call this before the node starts.
+     * Registers a condition for a node's quorum check. The check is postponed until the condition
+     * returns true. Call this before the node starts.
      */
     static void setQuorumCheckCondition(String name, BooleanSupplier condition) {
         QUORUM_CHECK_CONDITIONS.put(name, condition);
@@ -176,8 +173,8 @@ public final class RaftTimers implements RaftTimerFactory {
         }
 
         /**
-         * Schedules a command up to 25% earlier or later than requested, so that heartbeats to
-         * several followers are sent together.
+         * Schedules a command, and adjusts its delay by up to 25% to align it with other commands.
+         * As a result, heartbeats to several followers are sent together.
          */
         @Override
         public ScheduledFuture<?> schedule(Runnable command, long delay, TimeUnit unit) {

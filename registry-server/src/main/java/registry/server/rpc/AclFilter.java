@@ -17,8 +17,8 @@ public interface AclFilter {
     /**
      * Returns a view of the state that contains only the rows that the caller may see.
      *
-     * @param onRow called for each row that the read examines. It is not called if the caller has
-     *     all permissions.
+     * @param onRow called for each row that the read examines in a filtered table. No table is
+     *     filtered if the caller has all permissions.
      */
     State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow);
 

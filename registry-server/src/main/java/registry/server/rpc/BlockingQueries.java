@@ -85,7 +85,7 @@ public final class BlockingQueries implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates the read path.
+     * Creates the component that serves this server's reads, including blocking queries.
      *
      * @param store the state store, which must be configured to call {@link #wake} with the threads
      *     whose watches have fired
@@ -142,8 +142,8 @@ public final class BlockingQueries implements AutoCloseable {
 
     /**
      * Plans a read. Planning a read with a filter counts as expensive, because the filter's regular
-     * expressions can take megabytes and tens of milliseconds to compile. The compiled filter is
-     * not retained while the read waits.
+     * expressions can use megabytes of memory and take tens of milliseconds to compile. The
+     * compiled filter is not retained while the read waits.
      */
     private ReadPlan plan(ServerRequest request) {
         if (!hasFilter(request)) {
@@ -186,7 +186,8 @@ public final class BlockingQueries implements AutoCloseable {
                     });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
-            // On null, the caller repeats the request with read(), which reports the error.
+            // Return null so that the caller repeats the request with read(), which reports the
+            // error.
             return null;
         }
     }
@@ -361,8 +362,8 @@ public final class BlockingQueries implements AutoCloseable {
             this.throttle = throttle;
             this.request = request;
             this.readPlan = readPlan;
-            // Read the age before the state, so that the response never appears fresher than it
-            // is.
+            // Read the time since the last leader contact before reading the state, so that the
+            // response never appears fresher than it is.
             ageMillis =
                     request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
             state = store.current();
@@ -372,8 +373,9 @@ public final class BlockingQueries implements AutoCloseable {
         }
 
         /**
-         * Returns a new view of the state that contains only the rows that the caller may see. The
-         * view records whether it has hidden any row from the query.
+         * Returns the part of the state that the caller may see. If the caller may see everything,
+         * this is the state itself. Otherwise, it is a new view that records whether it has hidden
+         * any row from the query.
          */
         private State rows() {
             return access.visible(state, caller, request, throttle::countRow);
@@ -395,8 +397,8 @@ public final class BlockingQueries implements AutoCloseable {
         }
 
         /**
-         * Returns the cached response, or null. The body of a large response is regenerated while
-         * it is written.
+         * Returns the cached response, or null if there is none. The cache does not hold the body
+         * of a large response, so that body is generated again when the response is sent.
          */
         @Nullable ApiResponse cachedResponse() {
             ApiResponse cached =
@@ -431,7 +433,8 @@ public final class BlockingQueries implements AutoCloseable {
          */
         ApiResponse withQueryMeta(ApiResponse response) {
             StreamingBody content = response.content();
-            // Only the leader serves a read that is not stale.
+            // Only the leader serves default and consistent reads, so the leader can be unknown
+            // only for a stale read.
             boolean knowsLeader =
                     request.consistency() != Consistency.STALE || !consensus.leaderId().isEmpty();
             var meta =
@@ -460,7 +463,7 @@ public final class BlockingQueries implements AutoCloseable {
             if (buffered.content() != null) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "The response exceeds 32 MB, the limit for requests whose response "
+                        "The response exceeds the 32 MiB limit for responses that "
                                 + "cannot be streamed; request less data");
             }
             return buffered;

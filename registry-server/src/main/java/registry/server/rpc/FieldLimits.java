@@ -43,8 +43,8 @@ public final class FieldLimits {
     static final int MAX_TAGS_LENGTH = 128 << 10;
 
     /**
-     * The maximum nesting depth of free-form JSON. It leaves room for the nesting that a response
-     * adds.
+     * The maximum nesting depth of free-form JSON. The limit leaves room for the objects and arrays
+     * that enclose this JSON in a response.
      */
     static final int MAX_JSON_DEPTH = 32;
 
@@ -72,7 +72,7 @@ public final class FieldLimits {
                             ? MAX_TEXT_LENGTH
                             : LONG_FIELDS.contains(name) ? MAX_LONG_FIELD_LENGTH : MAX_NAME_LENGTH;
             Method accessor = component.getAccessor();
-            // Skip the access check, which costs as much as the call itself.
+            // Disable the reflection access check, which costs as much as calling the accessor.
             accessor.setAccessible(true);
             return new Field(name, accessor, maxLength);
         }
@@ -109,8 +109,8 @@ public final class FieldLimits {
     }
 
     /**
-     * Checks all fields of a record against the limits, including nested values. The record class
-     * must be public.
+     * Checks all fields of a record against the limits, including nested values. Deletions and
+     * transaction operations that store nothing are not checked. The record class must be public.
      *
      * @throws ApiException of kind {@code BAD_REQUEST} if a field exceeds its limit. The message
      *     names the field and the limit.

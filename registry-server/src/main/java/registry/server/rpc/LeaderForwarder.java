@@ -58,7 +58,10 @@ public final class LeaderForwarder extends RetryingServerClient {
     /** The other voters and the leader, by RPC address. */
     private final Map<String, OtherServer> others = new ConcurrentHashMap<>();
 
-    /** The server that serves stale reads while this one is behind; otherwise null. */
+    /**
+     * The server that serves stale reads while this server is behind. It is null if this server is
+     * up to date, or if no other server is known to be up to date.
+     */
     private volatile @Nullable OtherServer substitute;
 
     /**
@@ -79,7 +82,9 @@ public final class LeaderForwarder extends RetryingServerClient {
         /** The client for requests that the other server may forward to the leader. */
         final RemoteServer relay;
 
-        /** The result of the last {@link #probe}. */
+        /**
+         * Whether the other server reported {@code Freshness.CURRENT} in the last {@link #probe}.
+         */
         volatile boolean reportedCurrent;
 
         OtherServer(String address) {
@@ -293,9 +298,9 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);
         }
-        // A request with no leader wait may have been relayed by a server that has no known
-        // leader. If this server has no known leader either, handle the request locally, because
-        // relaying it again could create a loop.
+        // If leaderWaitMillis is 0, the request may have been relayed by a server that knows no
+        // leader. Relaying it again could create a loop, so handle it locally if this server knows
+        // no leader either.
         return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);

@@ -98,8 +98,8 @@ public final class ReadThrottle {
             }
             throw e;
         } finally {
-            // A streamed response continues to examine rows after this method has returned, and
-            // must not be aborted then. ThrottledBody throttles that work instead.
+            // Disable aborts, because a streamed response continues to examine rows after this
+            // method returns. ThrottledBody throttles that remaining work.
             throttle.mayAbort = false;
         }
     }

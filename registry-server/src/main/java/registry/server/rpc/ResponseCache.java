@@ -29,8 +29,9 @@ public final class ResponseCache {
     private static final int MAX_SMALL_BYTES = 64 << 10;
 
     /**
-     * The placeholder that is cached instead of the body of a large response. The real body is
-     * generated from a state, so caching it would keep that state in memory.
+     * The placeholder that is cached instead of the body of a large response. The real body
+     * references the {@code State} from which it is generated. Caching the body would keep that
+     * entire state in memory.
      */
     private static final StreamingBody LARGE_BODY_PLACEHOLDER =
             out -> {

@@ -198,8 +198,9 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     /**
-     * Returns the request with the sending agent's host prepended to its client name. A forwarded
-     * request is returned unchanged, because the forwarding server has already added the prefix.
+     * Prepends the sending agent's host to the request's client name and returns the result. A
+     * forwarded request is returned unchanged, because the forwarding server has already added the
+     * prefix.
      */
     private static ServerRequest withAgent(
             PeerConnection.Request request, RpcCodec.RpcRequest frame) {
@@ -290,8 +291,8 @@ public final class RpcServer implements PeerConnection.Handler {
 
         private final ChunkWriter chunks = new ChunkWriter();
 
-        // These steps are FutureTasks because canceling a FutureTask interrupts the thread only
-        // while the task is still running.
+        // Reading and writing each run in a FutureTask, so that canceling a step cannot interrupt
+        // the thread after that step has finished.
         private final FutureTask<ApiResponse> reading;
         private final FutureTask<Boolean> writing = new FutureTask<>(this::write, true);
 
@@ -324,8 +325,8 @@ public final class RpcServer implements PeerConnection.Handler {
         @Override
         public void run() {
             reading.run();
-            // Clear the interrupt status, because this thread goes on to write to a shared
-            // connection.
+            // Clear the interrupt status, so that it cannot disrupt the following write to a
+            // connection that other requests share.
             Thread.interrupted();
             if (!reading.isCancelled()) {
                 request.reply(encodeResult(serverRequest.route().name(), this::firstFrame));

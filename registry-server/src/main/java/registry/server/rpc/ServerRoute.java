@@ -195,7 +195,7 @@ public final class ServerRoute<E> implements RpcRoute {
                 query);
     }
 
-    /** Returns a copy of a query with the given options. */
+    /** Returns a copy of this query route with the given options. */
     public ServerRoute<E> with(QueryOptions options) {
         var changed = new Query<>(asQuery().check(), asQuery().planner(), options);
         return new ServerRoute<>(kind, method, path, params, flags, timerName, handler, changed);

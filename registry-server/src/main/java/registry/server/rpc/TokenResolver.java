@@ -28,7 +28,7 @@ public interface TokenResolver {
      *
      * @param secret the secret in the request, or empty for the anonymous token
      * @throws registry.api.ApiException of kind {@code FORBIDDEN} ({@code ACL not found}) for an
-     *     unknown or expired secret
+     *     unknown or expired secret, unless the default policy is {@code warn}
      */
     Authorizer resolve(State state, String secret);
 }

@@ -30,11 +30,11 @@ import registry.server.state.State;
 import registry.server.state.Table;
 import registry.server.state.Tx;
 
-/** The {@code /v1/session} endpoints. Source: Consul 1.9.8 */
+/** The {@code /v1/session} endpoints. Their behavior is based on Consul 1.9.8. */
 public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration minTtl) {
     /**
-     * The factor by which a session's TTL is multiplied to get the time until the session expires.
-     * This margin is needed because Consul clients may wait a full TTL before they renew.
+     * The number of TTL periods after which a session expires unless it is renewed. The extra time
+     * is needed because Consul clients may wait a full TTL before they renew.
      */
     public static final int GRACE_TTLS = 2;
 
@@ -136,10 +136,11 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Combines {@code Checks} and {@code NodeChecks} into the node checks of a session. The result
-     * is empty if either list is empty. It is {@code nodeChecks} if {@code legacyChecks} has the
-     * default value, and otherwise the union of both lists. Source: {@code fixupEmptySessionChecks}
-     * and {@code Session.CheckIDs} in Consul.
+     * Combines {@code Checks} ({@code legacyChecks}) and {@code NodeChecks} into the node checks of
+     * a session. Returns an empty list if either list is empty. If {@code legacyChecks} has its
+     * default value, returns {@code nodeChecks}. Otherwise, returns the union of both lists.
+     *
+     * <p>Source: {@code fixupEmptySessionChecks} and {@code Session.CheckIDs} in Consul.
      */
     private static List<String> combineChecks(List<String> legacyChecks, List<String> nodeChecks) {
         if (legacyChecks.isEmpty() || nodeChecks.isEmpty()) {
@@ -188,8 +189,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     ApiResponse renew(State state, Authorizer caller, ServerRequest request) {
         String id = authorizedSessionId(state, caller, request);
         Object session = timers.renewing(id, () -> submit(state, caller, new SessionOp.Renew(id)));
-        // A retried request returns the result of its first attempt, so verify that the session
-        // still exists.
+        // A retried request returns the result of its first attempt. The session may have been
+        // destroyed since then, so verify that it still exists.
         if (!timers.exists(id)) {
             throw SessionOp.Renew.notFound(id);
         }
@@ -198,9 +199,9 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
 
     /**
      * Proposes a command if the caller has {@code session:write} on at least one node, or if ACLs
-     * are in warn mode. Any other caller must not be able to append to the Raft log, so the command
-     * is evaluated locally instead. This is safe because such a caller passes the ACL check only if
-     * the session does not exist, in which case the command changes nothing.
+     * are in warn mode. Otherwise evaluates the command locally, so that unauthorized callers
+     * cannot append to the Raft log. Local evaluation loses no changes: either the command is
+     * denied, or the session does not exist and there is nothing to change.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();

@@ -9,9 +9,9 @@ import registry.server.state.Op;
 import registry.server.state.Tx;
 
 /**
- * A command that changes sessions. When a session is invalidated, the same command also releases or
- * deletes the keys that the session has locked, depending on its behavior, and deletes its prepared
- * queries.
+ * A command that changes sessions. A command that invalidates a session also deletes the session's
+ * prepared queries. The keys that the session has locked are released or deleted, depending on its
+ * {@code Behavior} field.
  */
 public sealed interface SessionOp<R> extends Op<R> {
     /**

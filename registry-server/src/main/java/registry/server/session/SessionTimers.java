@@ -13,10 +13,11 @@ import registry.server.state.StateStore;
 /**
  * Tracks when the leader should propose the expiration of each session. This class is thread-safe.
  *
- * <p>The replicated deadline is measured from the time at which a renewal was proposed. The client,
- * however, measures the TTL from the time at which it receives the response, and a slow disk can
- * delay the response by more than the TTL. The leader therefore does not expire a session while a
- * renewal is in progress, and restarts the session's timer when the renewal completes.
+ * <p>A session's deadline in the replicated state is measured from the time at which the last
+ * renewal was proposed. The client, however, measures the TTL from the time at which it receives
+ * the response, and a slow disk can delay the response by more than the TTL. The leader therefore
+ * does not expire a session while a renewal is in progress, and restarts the session's timer when
+ * the renewal completes.
  *
  * <p>The timers do not need to be replicated. They can only delay an expiration, and a new leader
  * restarts the TTL of every session.
@@ -66,7 +67,7 @@ public final class SessionTimers {
         }
     }
 
-    /** Returns whether the session is in the current state. */
+    /** Returns whether the session exists in the state store. */
     boolean exists(String id) {
         return session(id) != null;
     }

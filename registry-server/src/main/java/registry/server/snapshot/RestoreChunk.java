@@ -7,7 +7,7 @@ import registry.server.state.Deterministic;
  *
  * @param restore the ID of the restore
  * @param part the zero-based position of the chunk
- * @param time when the chunk was staged, as {@link registry.server.state.State#time}
+ * @param time the value of {@link registry.server.state.State#time} when the chunk was staged
  */
 @Deterministic
 record RestoreChunk(String restore, int part, byte[] bytes, long time) {

@@ -19,7 +19,10 @@ import registry.server.state.Tx;
  */
 @Deterministic
 public final class RestoreTable {
-    /** The staged chunks. Snapshot archives do not contain this table. */
+    /**
+     * The uploaded chunks of a snapshot archive that is waiting to be restored. Snapshot archives
+     * do not contain this table.
+     */
     public static final TableDef<RestoreChunk> PARTS =
             TableDef.of("restore-parts", RestoreChunk.class, RestoreChunk::key, List.of());
 

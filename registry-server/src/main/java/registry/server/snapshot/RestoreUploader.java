@@ -16,8 +16,8 @@ public final class RestoreUploader {
     private static final Logger log = LoggerFactory.getLogger(RestoreUploader.class);
 
     /**
-     * The chunk size. A log entry stays below 1 MB even after Base64 encoding has added a third to
-     * this size.
+     * The size of an uploaded chunk. Base64 encoding makes a chunk one third larger, and the
+     * resulting Raft log entry is still below 1 MB.
      */
     private static final int CHUNK_BYTES = 512 << 10;
 

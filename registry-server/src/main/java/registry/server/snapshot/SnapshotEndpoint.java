@@ -85,7 +85,8 @@ public record SnapshotEndpoint(
     }
 
     /**
-     * Proposes one step of a restore. The first chunk of a new restore cancels any other restore.
+     * Proposes one step of a restore. If the step uploads the first chunk of a new restore, any
+     * unfinished earlier restore is discarded first.
      */
     private boolean proposeStep(State state, RestoreOp step) {
         RestoreChunk other = RestoreTable.last(state);

@@ -1,4 +1,4 @@
-/** Snapshot archives of the replicated state, and restores through the Raft log. */
+/** Support for saving snapshots of the replicated state and restoring them through the Raft log. */
 @NullMarked
 package registry.server.snapshot;
 

@@ -18,8 +18,8 @@ import registry.api.json.SinceLevel;
  * Computes the feature level that a command, a row or a state needs.
  *
  * <p>A feature level identifies the commands, fields and tables that a server understands. A server
- * supports one level and all lower ones. The {@linkplain State#featureLevel state} requires the
- * highest level of any command applied so far.
+ * supports one level and all lower ones. The {@linkplain State#featureLevel level of the state} is
+ * the highest level of any command applied so far.
  */
 public final class FeatureLevels {
     /** The level of the first release, which every server supports. */

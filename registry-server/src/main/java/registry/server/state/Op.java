@@ -1,8 +1,9 @@
 package registry.server.state;
 
 /**
- * A command that changes the replicated state. Commands in the Raft log are records, encoded as
- * JSON, and each one is declared by its feature.
+ * A command that changes the replicated state. Commands in the Raft log are Java records that are
+ * encoded as JSON. Each of them is declared as a {@code CommandType} by the feature that it belongs
+ * to.
  *
  * @param <R> the type of the result
  */

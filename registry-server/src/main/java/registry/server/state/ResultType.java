@@ -45,8 +45,8 @@ public interface ResultType<R> {
     }
 
     /**
-     * A result type that stores each result as the string returned by its {@code toString()}
-     * method.
+     * A result type that encodes results with {@code toString()} and decodes them with {@code
+     * parser}.
      */
     record Scalar<R>(String name, Function<String, R> parser) implements ResultType<R> {
         @Override

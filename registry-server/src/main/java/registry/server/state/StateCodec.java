@@ -44,8 +44,8 @@ public final class StateCodec {
     }
 
     /**
-     * Writes a state row by row. The state is immutable, so commands can be applied concurrently.
-     * Does not close {@code stream}.
+     * Writes a state row by row. The state is immutable, so other threads can keep applying
+     * commands while it is written. Does not close {@code stream}.
      */
     public void write(State state, OutputStream stream) throws IOException {
         var out = new DataOutputStream(new BufferedOutputStream(stream, 1 << 16));

@@ -18,7 +18,10 @@ public final class StateStore {
     private final AtomicReference<State> current = new AtomicReference<>(State.empty());
     private final StateWatches stateWatches;
 
-    /** The paths changed since the last {@link #wake}. Confined to the state machine thread. */
+    /**
+     * The {@linkplain Tx#paths watch paths} that have changed since the last {@link #wake}. Only
+     * the state machine thread uses this field.
+     */
     private final Set<String> changed = new HashSet<>();
 
     private boolean isReplaced;
@@ -40,8 +43,8 @@ public final class StateStore {
     /**
      * Returns the estimated total size, in bytes, of all rows ever replaced or deleted. A reader
      * that holds an old state can use the increase in this value to estimate how much extra memory
-     * it retains. Replacing or discarding the whole state adds an amount that is larger than any
-     * heap.
+     * the old state retains. Replacing or discarding the whole state adds an amount that is larger
+     * than any heap.
      */
     public long replacedBytes() {
         return replacedBytes;
@@ -62,7 +65,10 @@ public final class StateStore {
         changed.addAll(tx.paths());
     }
 
-    /** Wakes the queries that watch any path committed since the last call. */
+    /**
+     * Wakes the queries whose watched data has changed since the last call. Wakes all queries if
+     * the whole state was replaced.
+     */
     public void wake() {
         if (isReplaced) {
             stateWatches.wakeAll();

@@ -24,7 +24,10 @@ public interface StateView {
         return table(def).get(key);
     }
 
-    /** Returns the index of the last change in a scope, or 0 if it never changed or was dropped. */
+    /**
+     * Returns the index of the last change in a scope, such as a table or a service. Returns 0 if
+     * the scope has never changed or its index was dropped.
+     */
     default long index(String scope) {
         return indexes().getOrDefault(scope, 0L);
     }

@@ -17,8 +17,9 @@ import registry.api.json.Strings;
  * <p>To avoid a lost wakeup, a query registers <em>first</em> and reads the state afterward: the
  * read sees any earlier commit, and any later commit finds the registration.
  *
- * <p>This class is thread-safe. Its lock guards only in-memory updates: a commit removes whole
- * buckets of waiters under the lock, and they are woken outside it.
+ * <p>This class is thread-safe. Its lock guards only in-memory updates: a commit removes the
+ * waiters of each affected prefix while it holds the lock. The waiters are woken after the lock is
+ * released.
  */
 public final class StateWatches {
     private final Consumer<Set<Thread>> wake;
@@ -27,11 +28,12 @@ public final class StateWatches {
     private final TreeMap<String, Set<Thread>> buckets = new TreeMap<>();
 
     /**
-     * Creates an empty registry.
+     * Creates an instance with no watches.
      *
-     * @param wake wakes a set of waiters that has been removed from the registry, and takes
-     *     ownership of the set. It must not block, because it usually runs on the state machine
-     *     thread. It also runs on any thread that calls {@code wakeAll}.
+     * @param wake a callback that wakes a set of waiting threads. The set has already been removed
+     *     from this object, so the callback may keep it. The callback must not block, because it
+     *     usually runs on the state machine thread. It also runs on any thread that calls {@code
+     *     wakeAll}.
      */
     public StateWatches(Consumer<Set<Thread>> wake) {
         this.wake = wake;
@@ -53,7 +55,7 @@ public final class StateWatches {
         }
     }
 
-    /** Wakes all queries that watch a prefix of one of the paths. */
+    /** Wakes each query whose watched prefix matches one of the paths. */
     void fire(Collection<String> paths) {
         for (Set<Thread> bucket : removeMatching(paths)) {
             wake.accept(bucket);

@@ -43,7 +43,10 @@ public final class Table<R> {
         this.visible = visible;
     }
 
-    /** Returns a view of this table that hides the rows that do not match {@code isVisible}. */
+    /**
+     * Returns a view of this table that hides the rows that do not match {@code isVisible}. The
+     * predicate replaces any filter that this table already has.
+     */
     public Table<R> filtered(Predicate<R> isVisible) {
         return new Table<>(def, rows, groups, isVisible);
     }
@@ -126,7 +129,8 @@ public final class Table<R> {
      * no rows, which saves memory when many clients read a large table concurrently.
      *
      * <p>On a filtered table, both {@code size} and {@code isEmpty} visit every row with the
-     * prefix. This ensures that {@code hasHidden} reports any hidden row among them.
+     * prefix. They do not stop early, because {@code hasHidden} reports only the hidden rows that a
+     * read has visited.
      */
     public Collection<R> viewBelow(String prefix) {
         PSortedMap<String, R> from = prefix.isEmpty() ? rows : rows.tailMap(prefix, true);

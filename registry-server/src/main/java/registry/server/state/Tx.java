@@ -18,8 +18,8 @@ import org.pcollections.TreePMap;
 import registry.api.KvPair;
 
 /**
- * A transaction: the changes of one command on top of an immutable {@link State}. Not thread-safe,
- * and discarded after the command.
+ * A transaction that holds the changes of one command on top of an immutable {@link State}. It is
+ * discarded after the command. This class is not thread-safe.
  */
 public final class Tx implements StateView {
 
@@ -42,8 +42,8 @@ public final class Tx implements StateView {
     private PSortedMap<String, Long> indexes;
 
     /**
-     * The amount that a restore has added to {@code index} to make it higher than the index of the
-     * snapshot. It is 0 for all other commands.
+     * The amount by which a snapshot restore raised {@code index}, so that the new index exceeds
+     * the snapshot's index. The amount is 0 for all other commands.
      */
     private long indexIncrease;
 
@@ -62,9 +62,10 @@ public final class Tx implements StateView {
     /**
      * Creates a transaction.
      *
-     * @param index the index of the command, which is above the index of {@code before}
-     * @param time the time of the command in milliseconds; it is raised to the time of {@code
-     *     before} if it is earlier
+     * @param index the index of the command. It is above the index of {@code before}, unless the
+     *     result of the transaction is never committed.
+     * @param time the time of the command in milliseconds. The transaction uses the later of this
+     *     value and the time of {@code before}.
      * @param wallClock the wall clock of the leader that proposed the command, or null if it is
      *     unknown
      * @param schema the tables that the command may write to, or null to allow any table
@@ -98,8 +99,9 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Returns the wall clock of the leader that proposed the command, or null during an import or a
-     * dry run. It can go backward, so use it only for display.
+     * Returns the wall-clock time at which the leader proposed the command. Returns null during an
+     * import, a dry run or a read-only transaction. This time can go backward, so use it only for
+     * display.
      */
     public @Nullable Instant wallClock() {
         return wallClock;
@@ -184,20 +186,25 @@ public final class Tx implements StateView {
         return replacedBytes;
     }
 
-    /** Sets the index of a scope to the index of this command, and wakes its blocking queries. */
+    /**
+     * Sets a scope's index to this command's index, and wakes the blocking queries on that scope.
+     */
     public void bumpIndex(String scope) {
         setIndex(scope, index);
         wake(scope);
     }
 
-    /** Sets the index of a scope without waking its blocking queries. */
+    /**
+     * Sets the index of a scope. Unlike {@link #bumpIndex}, this method does not wake the blocking
+     * queries that watch the scope.
+     */
     public void setIndex(String scope, long to) {
         if (index(scope) != to) {
             indexes = indexes.plus(scope, to);
         }
     }
 
-    /** Removes the index of a scope whose last row was deleted, and wakes its blocking queries. */
+    /** Removes the index of a scope that is no longer used, and wakes its blocking queries. */
     public void drop(String scope) {
         indexes = indexes.minus(scope);
         wake(scope);
@@ -278,7 +285,7 @@ public final class Tx implements StateView {
         placed.clear();
     }
 
-    /** Returns whether a restore has replaced the state, which wakes all blocking queries. */
+    /** Returns whether a restore has replaced the state. A restore wakes all blocking queries. */
     boolean isReplaced() {
         return replaced;
     }
@@ -295,7 +302,7 @@ public final class Tx implements StateView {
         return placed;
     }
 
-    /** Returns the changed paths, for {@link StateWatches}. */
+    /** Returns the paths whose blocking queries {@link StateWatches} wakes after the commit. */
     Set<String> paths() {
         return paths;
     }

@@ -5,7 +5,7 @@ package registry.server.state;
  * This is a bug: the command did not declare the level that it needs.
  *
  * <p>The server must halt, because older servers may apply the same command without writing that
- * row. This server's state would then differ from theirs, regardless of whether it wrote the row or
+ * row. If this server continued, its state would differ from theirs whether it wrote the row or
  * rejected the command.
  */
 public final class UndeclaredFeatureLevelException extends IllegalStateException {

@@ -51,7 +51,7 @@ import registry.common.util.ByteArrays;
 public class NodeStore implements AutoCloseable {
     /**
      * The column family for agent state: the node ID, local service and check definitions, and the
-     * latest check results.
+     * latest check and watch results.
      */
     public static final String LOCAL = "local";
 
@@ -132,7 +132,7 @@ public class NodeStore implements AutoCloseable {
             long missing = syncedSequence.last() - opened.getLatestSequenceNumber();
             if (missing > 0) {
                 throw new DamagedDatabaseException(
-                        "the database in \"%s\" is missing the last %d acknowledged writes"
+                        "the database in \"%s\" has lost acknowledged writes: the last %d row changes are missing"
                                 .formatted(database, missing));
             }
         } catch (RocksDBException | IOException e) {

@@ -27,8 +27,8 @@ import registry.common.os.PrivateFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Backups of the few rows that cannot be restored from another node. They are stored in a file
- * outside the database, so that they survive damage to it. A power failure may lose the backups
+ * Backups of the few rows that cannot be restored from another node. The backups are stored in a
+ * separate file, so that they survive damage to the database. A power failure may lose the backups
  * written since the last {@link #sync}. This class is thread-safe.
  *
  * <p>The file is an append-only log in which the last record of a row wins. A record consists of

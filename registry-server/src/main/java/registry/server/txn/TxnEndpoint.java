@@ -28,7 +28,7 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /**
- * The endpoints that validate, authorize and run transactions. Source: Consul 1.9.8
+ * The endpoints that validate, authorize and run transactions, compatible with Consul 1.9.8.
  *
  * @param keyListPolicy whether {@code get-tree} requires {@code key:list} on the prefix
  */
@@ -50,7 +50,7 @@ public record TxnEndpoint(
 
     public static final List<ServerRoute<TxnEndpoint>> ROUTES = List.of(APPLY, READ);
 
-    /** The maximum size of the results of a transaction that contains a write. */
+    /** The limit on the estimated response size of a transaction that contains a write. */
     private static final long MAX_RESULT_BYTES = 1 << 20;
 
     private static final long ROW_OVERHEAD_BYTES = 200;
@@ -118,7 +118,7 @@ public record TxnEndpoint(
      * Validates and proposes a transaction, and returns its results or the errors that rolled it
      * back.
      *
-     * @param state the current state, used for a dry run that measures the results
+     * @param state the current state, used for a dry run that checks the size of the results
      */
     private TxnResult apply(State state, Authorizer caller, ServerRequest request, Txn txn) {
         var failures = new ArrayList<Failure>();
@@ -211,8 +211,8 @@ public record TxnEndpoint(
                             validator
                                     .complete(check.check().node(), check.check())
                                     // The validator derives a missing check type from the check
-                                    // definition. Transactions do not do this, so restore the type
-                                    // from the request.
+                                    // definition. A transaction must store the type as it was sent,
+                                    // so restore the original value.
                                     .with(c -> c.type = type));
         }
         return new Txn.Op(op.kv(), node, service, check);

@@ -73,8 +73,8 @@ public record FeatureLevelGate(
     }
 
     private void raiseTo(int level) {
-        // Check once before blocking membership changes, so that most unsupported requests fail
-        // immediately. The check is repeated below.
+        // Fail early if a server does not support the level. The check is repeated below, while new
+        // members are blocked from joining.
         requireSupport(level);
         consensus.withoutNewMembers(() -> {
             if (store.current().featureLevel() < level) {

@@ -53,8 +53,8 @@ public final class UpgradeFeature implements Feature {
     }
 
     /**
-     * Stores the feature level of each voter and learner in the replicated state. Proposes nothing
-     * if the stored levels are up to date.
+     * Stores the feature levels of the voters and learners in the replicated state. Servers at the
+     * base level are omitted. Proposes nothing if the stored levels are up to date.
      */
     static void recordLevels(State state, Consensus consensus, Proposer proposer) {
         List<Consensus.PeerLevel> servers = consensus.featureLevels();

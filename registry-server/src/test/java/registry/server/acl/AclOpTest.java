@@ -17,7 +17,8 @@ import registry.server.state.Tx;
 
 final class AclOpTest {
     /**
-     * The encoding must be stable, because servers of different versions apply the same commands.
+     * The hashes and stored rows of ACL objects must not change between versions, because servers
+     * of different versions apply the same commands.
      */
     @Test
     void hashesAndRowsAreStable() {

@@ -198,7 +198,8 @@ final class AclReplicatorTest {
         try (var replicator = new AclReplicator(source, store, proposer, isLeader::get, now::get)) {
             await().until(() -> replicator.status().lastSuccess().equals(now.get()));
             secret.set("");
-            // End the replicator's blocking query, so that it notices the missing token.
+            // Create a policy to wake the blocking query. The replicator then notices that its
+            // token is missing.
             createPolicy(primary, ROOT, "app", RULES);
             await().until(() -> !replicator.status().lastErrorMessage().isEmpty());
 
@@ -214,9 +215,9 @@ final class AclReplicatorTest {
     }
 
     /**
-     * Permissions must not change while the primary datacenter is unreachable. Consul differs: in
-     * this situation, it grants all permissions to the first request, whatever secret that request
-     * uses.
+     * Permissions must not change while the primary datacenter is unreachable. Consul behaves
+     * differently: it grants all permissions to the first request during the outage, regardless of
+     * that request's token.
      */
     @Test
     void resolvesTokensLocallyWhilePrimaryIsUnreachable() {
@@ -251,7 +252,7 @@ final class AclReplicatorTest {
         await().until(() -> status().conflicts().size() == 2);
         assertThat(status().conflicts())
                 .containsExactly(
-                        "policy \"app\": its name or ID conflicts with a local object",
+                        "policy \"app\": its name, ID or secret conflicts with a local object",
                         "token %s \"app\": one of its policies or roles was not replicated"
                                 .formatted(token.path("AccessorID").asText()));
         assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();

@@ -181,8 +181,8 @@ class VoterChangePlannerTest {
     }
 
     /**
-     * A voter is dead only if gossip and Raft agree. Either can be wrong on its own, for example if
-     * only one port is blocked.
+     * A voter counts as dead only if both gossip and Raft report it as unreachable. One report
+     * alone can be wrong, for example if a single port is blocked.
      */
     @Test
     void keepsVoterThatIsAliveInGossipOrRaft() {
@@ -244,7 +244,7 @@ class VoterChangePlannerTest {
     /**
      * A new leader initially considers all voters responsive. This includes the previous Raft ID of
      * a server whose disk was wiped. The server must not be promoted under its new Raft ID until
-     * the previous one can be removed.
+     * its previous Raft ID can be removed from the voters.
      */
     @Test
     void doesNotPromoteWipedServerWhilePreviousRaftIdIsVoter() {

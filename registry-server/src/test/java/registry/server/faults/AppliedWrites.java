@@ -13,9 +13,9 @@ import registry.api.KvWrite;
 import registry.api.json.Json;
 
 /**
- * A record of the writes that any server has applied, with their index, result and time. Tests use
- * it to learn the outcome of a write whose response was lost. It also verifies that all servers
- * apply the same writes.
+ * A record of the KV writes that any server has applied, with their index, result and time. Tests
+ * use it to learn the outcome of a write whose response was lost. This class also verifies that all
+ * servers apply the same writes.
  */
 final class AppliedWrites {
     /**

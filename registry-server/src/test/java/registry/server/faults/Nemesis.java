@@ -16,7 +16,7 @@ import registry.server.faults.FaultyNetwork.LinkCondition;
 
 /** A fault injector that applies randomly chosen faults to a cluster. */
 final class Nemesis {
-    /** A type of fault. */
+    /** A type of fault, or an action that recovers from one. */
     enum Fault {
         LOSSY_NETWORK,
         PARTITION,
@@ -238,8 +238,8 @@ final class Nemesis {
     }
 
     /**
-     * Wipes the disk of a random server and restarts it. A wipe is safe only in a healthy cluster,
-     * so this method first heals all faults, and returns false if the cluster does not become
+     * Restarts a random server with a wiped disk. A wipe is safe only in a healthy cluster, so this
+     * method first heals all faults. Returns false without wiping if the cluster does not become
      * healthy.
      */
     private boolean wipe() {

@@ -46,8 +46,9 @@ final class Registers implements AutoCloseable {
     /**
      * An operation with its position in the log order.
      *
-     * @param state the position: {@code 2 * i} for a successful write at index {@code i}, and
-     *     {@code 2 * i + 1} for a read or a failed compare-and-swap that observed that write
+     * @param state the operation's position. A successful write at Raft index {@code i} has
+     *     position {@code 2 * i}. A read or a failed compare-and-swap that observed this write has
+     *     position {@code 2 * i + 1}.
      */
     private record Step(Call call, long returned, long state) {}
 

@@ -29,12 +29,12 @@ final class SampleValues {
     /** The key of the single entry in each non-empty sample map. */
     static final String MAP_KEY = "key";
 
-    /** The highest feature level whose components and constants are included. */
+    /** The highest feature level whose record components and enum constants the samples use. */
     private final int featureLevel;
 
     /**
-     * The index of the enum constant that this sample uses for every enum, taken modulo the number
-     * of constants.
+     * The index of the constant that this sample uses for each enum. The index wraps around if an
+     * enum has too few constants.
      */
     private final int variant;
 

@@ -99,7 +99,7 @@ class SerfHealthReconcilerTest {
         await().until(() -> test.members.probes("n2") > 0);
     }
 
-    /** Advances the clock, and returns when the leader has started another probe of n2. */
+    /** Advances the clock and waits until the leader has started another probe of n2. */
     private void advanceClockAndAwaitProbe(int seconds) {
         int before = test.members.probes("n2");
         advanceClock(Duration.ofSeconds(seconds));
@@ -216,8 +216,8 @@ class SerfHealthReconcilerTest {
     }
 
     /**
-     * The catalog has stale node IDs if hosts are reinstalled and an earlier snapshot is then
-     * restored.
+     * A stale node ID in the catalog must be replaced with the member's ID. IDs become stale if
+     * hosts are reinstalled and an earlier snapshot is then restored.
      */
     @Test
     void replacesStaleNodeIdWithMemberId() {

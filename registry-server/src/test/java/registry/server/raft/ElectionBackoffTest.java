@@ -73,8 +73,8 @@ class ElectionBackoffTest {
     }
 
     /**
-     * JRaft's quorum check makes a leader step down after half a second without a quorum. The timer
-     * must postpone this check until the registered condition is true.
+     * JRaft's quorum check makes a leader step down after one election timeout without a quorum.
+     * The timer must postpone this check until the registered condition is true.
      */
     @Test
     void postponesQuorumCheckUntilConditionHolds() throws Exception {

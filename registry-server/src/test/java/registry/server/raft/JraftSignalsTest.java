@@ -7,8 +7,8 @@ import registry.common.os.SignalHandler;
 
 class JraftSignalsTest {
     /**
-     * JRaft's SIGUSR2 handler must not stay installed. It writes files into the working directory
-     * on every signal, and profilers send this signal for sampling.
+     * JRaft's SIGUSR2 handler must not stay installed. Profilers send SIGUSR2 to take samples, and
+     * the handler would write files into the working directory for each sample.
      */
     @Test
     void loadingJraftDoesNotReplaceSigusr2Handler() throws ReflectiveOperationException {

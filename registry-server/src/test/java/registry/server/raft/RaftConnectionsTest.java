@@ -38,7 +38,7 @@ import registry.server.storage.NodeStore;
 
 /**
  * Tests how {@link RaftConnections} handles missing connections, failed requests and peers that
- * leave. The peer that the tests share accepts all requests and never responds.
+ * leave. Each test starts with a peer that accepts all requests and never responds.
  */
 class RaftConnectionsTest {
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress("127.0.0.1", 0);

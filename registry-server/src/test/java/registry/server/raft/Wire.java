@@ -33,8 +33,8 @@ public final class Wire {
 
     /**
      * Returns the leader and term of an AppendEntries request. Returns empty for other messages and
-     * for large requests. Large requests can be skipped because every leader also sends many small
-     * ones.
+     * for requests larger than 8 KiB. Skipping large requests is safe, because every leader also
+     * sends many small ones.
      */
     public static Optional<Leadership> leadership(byte type, byte[] body) {
         if (type != ENTRIES || body.length > MAX_INSPECTED_BYTES) {

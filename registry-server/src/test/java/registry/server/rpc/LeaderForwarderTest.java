@@ -116,8 +116,8 @@ class LeaderForwarderTest {
     }
 
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
-        // The forwarder's own address is only a placeholder, so this method returns the address
-        // that the transport actually listens on.
+        // The address passed to LeaderForwarder is only a placeholder. This method returns the
+        // address that the transport actually listens on.
         transport.serve(
                 closeAfterTest(
                                 new LeaderForwarder(
@@ -211,7 +211,10 @@ class LeaderForwarderTest {
                         List.of()));
     }
 
-    /** Clients can connect without a certificate when {@code auto_encrypt.allow_tls} is set. */
+    /**
+     * With {@code auto_encrypt.allow_tls}, client agents can connect without a certificate. Such a
+     * peer must not be able to forward requests as if it were a server.
+     */
     @Test
     void rejectsForwardedRequestFromPeerWithoutCertificate() throws Exception {
         Transport transport =
@@ -501,8 +504,8 @@ class LeaderForwarderTest {
     }
 
     /**
-     * A server that applies every write but reports an unknown outcome for every other one, as if
-     * the response had been lost.
+     * A server that applies every write but reports an unknown outcome for every second write, as
+     * if the response had been lost.
      */
     private final class LossyServer implements ServerClient {
         final AtomicInteger calls = new AtomicInteger();
@@ -554,7 +557,8 @@ class LeaderForwarderTest {
     }
 
     /**
-     * A retry can reach a server that has applied the write but does not know the new leader yet.
+     * A retried write can reach a server that has already applied the write but knows no leader.
+     * The retry must fail until a leader is elected.
      */
     @Test
     void retryOfAppliedWriteFailsUntilLeaderIsElected() {

@@ -287,7 +287,7 @@ class RestoreUploaderTest {
         }
     }
 
-    /** The mismatch is detected only after all rows have been read into the transaction. */
+    /** A bad checksum is detected only after all rows have been read into the transaction. */
     @Test
     void checksumMismatchLeavesStateUnchanged() throws Exception {
         try (var old = new TestServer(dir.resolve("old"));

@@ -186,7 +186,7 @@ class NodeStoreTest {
             assertThatThrownBy(() -> NodeStore.open(image))
                     .isInstanceOf(DamagedDatabaseException.class)
                     .hasMessageMatching(
-                            "the database in \"%s/db\" is missing the last \\d+ acknowledged writes"
+                            "the database in \"%s/db\" has lost acknowledged writes: the last \\d+ row changes are missing"
                                     .formatted(image));
             assertThat(log).hasBinaryContent(bytes);
         }

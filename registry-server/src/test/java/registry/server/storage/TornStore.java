@@ -56,7 +56,7 @@ public final class TornStore extends NodeStore {
         rememberSynced();
     }
 
-    /** Opens a store like {@link NodeStore#open}. */
+    /** Opens a store in the same way as {@link NodeStore#open}. */
     public static TornStore open(Path dataDir) throws IOException {
         RocksDB.loadLibrary();
         DataDirectory directory = DataDirectory.open(dataDir);

@@ -123,7 +123,7 @@ final class GossipSocket extends Socket {
                     admitted == null ? null : IdentityProbe.read(admitted.in());
             if (admitted == null || (probed == null && !hasConnectionHeader(admitted.in()))) {
                 throw new IOException(
-                        "the peer did not start a gossip session: it only tested whether the port is reachable, or it uses another protocol");
+                        "the peer did not start a gossip session: the connection was a port probe or used another protocol");
             }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new HandshakeRejectedException(
@@ -145,8 +145,8 @@ final class GossipSocket extends Socket {
 
     /**
      * Runs the server side of the encryption handshake and returns the session. If the peer does
-     * not start a handshake, returns a plaintext session. Returns null if the peer connected only
-     * to find out whether this node accepts plaintext.
+     * not start a handshake, returns a plaintext session. Returns null if the peer only asks
+     * whether this node accepts plaintext, or disconnects before it sends its MAC.
      */
     private @Nullable Session acceptHandshake() throws IOException {
         InputStream in = buffered();

@@ -84,8 +84,8 @@ public final class GossipSockets extends DefaultSocketFactory {
     }
 
     /**
-     * Checks that the agent at an address accepts this node's encryption settings by attempting a
-     * handshake. Blocks until the agent responds or the attempt fails.
+     * Attempts a handshake to check that the agent at an address accepts this node's encryption
+     * settings. Blocks until the agent responds or the attempt fails.
      *
      * @param timeoutMillis the timeout for connecting and for each read
      * @throws HandshakeRejectedException if the agent rejects this node

@@ -40,8 +40,8 @@ final class ForwardingHandler {
     private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
     /**
-     * The timeout for the final read that is sent after a read has been interrupted. It is short,
-     * because an interrupt usually means that the client has disconnected.
+     * The timeout for repeating an interrupted read. The timeout is short, because an interrupt
+     * usually means that the client has disconnected.
      */
     private static final Duration FINAL_READ_TIMEOUT = Duration.ofSeconds(1);
 
@@ -217,15 +217,16 @@ final class ForwardingHandler {
     /**
      * Adds the query and cache headers to a server's response.
      *
-     * @param isCacheHit whether the response came from the agent cache or from the local server's
-     *     state
+     * @param isCacheHit whether to report a cache hit if the request has {@code ?cached}. On a
+     *     server, a read from the local datacenter bypasses the agent cache and counts as a hit.
      */
     private ApiResponse toHttpResponse(Read read, ApiResponse response, boolean isCacheHit) {
         List<Header> headers = queryHeaders(read, response);
         if (read.options().cached()) {
             headers.add(new Header("X-Cache", isCacheHit ? "HIT" : "MISS"));
             if (isCacheHit) {
-                // As in Consul, Age is 0 while the entry is being refreshed in the background.
+                // As in Consul, Age is 0 for a cache entry that background refresh keeps current.
+                // An entry counts as current only if its server knew a leader.
                 boolean isRefreshed = usesCache(read) && response.queryMeta().leader();
                 long ageSeconds = isRefreshed ? 0 : response.lastContactMillis() / 1_000;
                 headers.add(new Header("Age", Long.toString(ageSeconds)));
@@ -235,9 +236,10 @@ final class ForwardingHandler {
     }
 
     /**
-     * Returns whether the read uses the agent cache. Reads that request caching use it, except when
-     * a server reads its own datacenter's data, which it already has in memory. Stale reads from a
-     * remote datacenter always use the cache.
+     * Returns whether the read uses the agent cache. A read from a remote datacenter uses the cache
+     * if it requests caching or stale consistency. A read from the local datacenter uses the cache
+     * if it requests caching and this agent is a client. Servers already have the local data in
+     * memory.
      */
     private boolean usesCache(Read read) {
         boolean isRemote = !read.request().datacenter().isEmpty();
@@ -255,9 +257,9 @@ final class ForwardingHandler {
         try {
             response = serverClient.call(request);
         } catch (InterruptedException e) {
-            // The interrupt means that the client has closed the connection. A client that closed
-            // only its sending side still expects a response, so repeat the read without waiting
-            // for a change.
+            // The interrupt means that the client has closed the connection. The client may have
+            // closed only its sending side and still expect a response, so repeat the read without
+            // waiting for a change.
             response =
                     serverClient.call(
                             request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);

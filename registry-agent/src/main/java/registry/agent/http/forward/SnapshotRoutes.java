@@ -76,8 +76,8 @@ final class SnapshotRoutes {
 
     private ApiResponse restore(ApiRequest request) throws IOException {
         var restore = new RestoreUploader(forwarder.servers(request));
-        // This call fails if the token may not restore snapshots. Make it first, so that an
-        // unauthorized client is denied before it uploads the archive.
+        // Nothing is staged yet, so drop() serves only as a permission check. It denies an
+        // unauthorized client before that client uploads the archive.
         restore.drop();
         Path file = DiskIo.call(this::createUploadFile);
         String report;

@@ -83,7 +83,7 @@ final class FairEndPoint extends SocketChannelEndPoint {
             FairScheduler.REQUESTS.execute(client, virtualThreads, task);
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
             // A virtual thread is waiting for more of the request body, and the task only wakes
-            // that thread. Schedule the wakeup as a turn of that thread.
+            // that thread. Queue the wakeup, so that the thread resumes in this client's turn.
             FairScheduler.REQUESTS.resume(
                     client, lastReader, () -> Invocable.invokeNonBlocking(task));
         } else {

@@ -145,8 +145,8 @@ public final class HttpListeners implements AutoCloseable {
         configuration.addCustomizer(new HostHeaderCustomizer());
         var http2 = new HTTP2ServerConnectionFactory(configuration);
         http2.setMaxConcurrentStreams(MAX_STREAMS);
-        // Jetty closes a connection that exceeds this number of events per second, and canceling a
-        // stream counts as an event. The limit is high enough for a client to cancel all of its
+        // Jetty closes a connection that exceeds this number of rate-limited events per second,
+        // such as stream cancellations. The limit is high enough for a client to cancel all of its
         // queries at once.
         http2.setRateControlFactory(new WindowRateControl.Factory(4 * MAX_STREAMS));
         http2.setStreamIdleTimeout(IDLE_TIMEOUT_MILLIS);
@@ -248,8 +248,8 @@ public final class HttpListeners implements AutoCloseable {
             } else if (connection.isRequestBufferEmpty()) {
                 connection.run();
             } else {
-                // A pipelined request is already buffered. Queue it, so that other clients are
-                // served in between.
+                // A pipelined request is already buffered. Queue it, so that one client cannot
+                // delay the others by pipelining many requests.
                 FairEndPoint.of(connection.getEndPoint()).runOnSelector(connection);
             }
         }

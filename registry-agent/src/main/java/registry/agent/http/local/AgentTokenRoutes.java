@@ -38,8 +38,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
-        // This query fails if ACLs are disabled, which rejects the request. Its result is not
-        // needed.
+        // Reject the request if ACLs are disabled. This query throws in that case, and its result
+        // is not needed.
         query(AclEndpoint.GRANT);
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {
@@ -59,7 +59,7 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
 
     /**
      * Returns the ACL denials that the leader and this agent have recorded. The list also includes
-     * requests that were allowed only because the default policy is {@code allow}.
+     * requests that were allowed only because the default policy is {@code warn}.
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Denial>();

@@ -131,8 +131,8 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     }
 
     /**
-     * Lists events. With the {@code index} parameter, blocks until a new matching event arrives or
-     * the wait time elapses.
+     * Lists events. If the {@code index} parameter equals the current index of the list, blocks
+     * until that index changes or the wait time elapses.
      */
     private ApiResponse list(ApiRequest request) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import registry.common.os.TextFiles;
 
 /**
- * The builder of the {@code /v1/agent/host} response, which reads most values from Linux's {@code
+ * The builder of the {@code /v1/agent/host} response. Most values are read from Linux's {@code
  * /proc}. Field names match Consul's. Unknown values are 0 or empty.
  */
 final class HostInfo {

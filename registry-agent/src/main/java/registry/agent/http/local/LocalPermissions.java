@@ -36,14 +36,17 @@ record LocalPermissions(LocalState local, String node) {
                 : new Permission(Resource.SERVICE, access, check.serviceName());
     }
 
-    /** Requires write permission on a service, if it exists. */
+    /** Requires write permission on a service. Does nothing if the service does not exist. */
     void requireServiceWrite(ApiRequest request, String id) {
         local.serviceName(id)
                 .ifPresent(name ->
                         request.authorizer().require(Permission.write(Resource.SERVICE, name), id));
     }
 
-    /** Requires write permission on each existing check with the given ID. */
+    /**
+     * Requires write permission on all checks that were defined with the given ID. Several services
+     * may use the same check ID.
+     */
     void requireCheckWrite(ApiRequest request, String id) {
         Authorizer caller = request.authorizer();
         local.checksNamed(id)

@@ -30,7 +30,8 @@ import registry.common.util.Sha256;
  *   <li>{@code export{a as b};} as the last statement, as in the minified Preact
  * </ul>
  *
- * @param contentSecurityPolicy allows only the document's own script and styles
+ * @param contentSecurityPolicy a Content Security Policy that allows no scripts or styles other
+ *     than those in the document
  */
 record UiDocument(byte[] html, String etag, String contentSecurityPolicy) {
     private static final String ENTRY_MODULE = "app.js";

@@ -14,7 +14,7 @@ import registry.rpc.acl.Resource;
 /**
  * Stub endpoints for Consul features that clients call but that are not supported: the service
  * mesh, configuration entries, cluster peering and profiling. The responses are modeled on Consul
- * 1.9.8.
+ * 1.9.8, except for cluster peering, which that version does not have.
  */
 record UnsupportedRoutes(boolean debug) {
     private static final String ACL_DISABLED = "ACL support disabled";

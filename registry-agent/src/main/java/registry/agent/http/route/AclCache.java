@@ -40,9 +40,9 @@ import registry.server.acl.AclEndpoint;
 /**
  * The cache of resolved ACL tokens, for the permission checks that this agent performs locally.
  *
- * <p>Each token in use is refreshed by a blocking query, so changes to its permissions take effect
- * immediately. While the servers are unreachable, {@code acl.down_policy} applies. This class is
- * thread-safe.
+ * <p>Each token in use is refreshed by a blocking query, so changes to the token, its roles and its
+ * policies take effect immediately. While the servers are unreachable, {@code acl.down_policy}
+ * applies. This class is thread-safe.
  */
 public final class AclCache {
     /**
@@ -52,8 +52,8 @@ public final class AclCache {
     private static final Duration REFRESH_WAIT_TIME = Duration.ofSeconds(30);
 
     /**
-     * The time after which an unused token is evicted. It exceeds the default maximum duration of a
-     * blocking query.
+     * The time after which an unused token is evicted. This is longer than the default maximum
+     * duration of a blocking query, so that a token stays cached while such a query waits.
      */
     private static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
@@ -79,9 +79,9 @@ public final class AclCache {
     private final Authorizer recovery;
 
     /**
-     * Whether this agent's own configuration decides if ACLs are enabled. This is true on a server,
-     * and on a client agent whose configuration enables ACLs. Any other agent gets the setting from
-     * the servers.
+     * Whether this agent takes the {@code acl.enabled} setting from its own configuration. This is
+     * true on a server, and on a client agent whose configuration enables ACLs. Any other agent
+     * gets the setting from the servers.
      */
     private final boolean configuredLocally;
 
@@ -92,7 +92,7 @@ public final class AclCache {
      * Creates an empty cache.
      *
      * @param agentTokens the tokens configured on this agent
-     * @param executor runs the blocking refresh loops
+     * @param executor runs the blocking refresh loops and loads tokens in the background
      */
     public AclCache(
             ServerClient serverClient,
@@ -264,8 +264,9 @@ public final class AclCache {
             }
             return cached && authorizer(secret).allows(permission);
         } catch (ApiException | RejectedExecutionException e) {
-            // Deny the permission. The token was deleted or has expired, the servers are
-            // unreachable and the down policy is "deny", or the agent is shutting down.
+            // Deny the permission. This happens if the token is no longer valid or the agent is
+            // shutting down. With the down policy "deny", it also happens if the servers are
+            // unreachable.
             return false;
         }
     }

@@ -75,7 +75,8 @@ public record ApiRequest(
     /**
      * Returns the token's current permissions, for routes with {@link RequiredPermission#HANDLER}.
      *
-     * @throws ApiException FORBIDDEN if the token no longer exists
+     * @throws ApiException FORBIDDEN if the token was deleted or has expired; NO_LEADER if the
+     *     servers are unreachable and the down policy is {@code deny}
      */
     public Authorizer authorizer() {
         return aclCache == null ? Authorizer.ALLOW_ALL : aclCache.authorizer(token);
@@ -92,8 +93,8 @@ public record ApiRequest(
     /**
      * Returns the part of the path after the route's prefix.
      *
-     * @param description what that part is, such as {@code "node name"}, for the error message
-     * @throws ApiException BAD_REQUEST if it is empty
+     * @param description the name of that part in the error message, such as {@code "node name"}
+     * @throws ApiException BAD_REQUEST if that part is empty
      */
     public String name(String description) {
         if (rest.isEmpty()) {

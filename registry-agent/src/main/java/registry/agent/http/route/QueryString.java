@@ -30,8 +30,8 @@ public final class QueryString {
     }
 
     /**
-     * Parses a raw query string, which may be null. Returns null if its percent-encoding is
-     * malformed.
+     * Parses a raw query string. A null input is treated as empty. Returns null if the
+     * percent-encoding is malformed.
      *
      * @throws ApiException BAD_REQUEST if there are more than 1,000 parameters
      */

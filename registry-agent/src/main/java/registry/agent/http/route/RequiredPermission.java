@@ -31,22 +31,24 @@ public final class RequiredPermission {
     }
 
     /**
-     * Requires read access to a resource. For a resource type whose ACL rules match by name, such
-     * as {@code agent} or {@code node}, the token needs access to this agent's node name.
+     * Requires read access to a resource. Some resource types, such as {@code agent} and {@code
+     * node}, have ACL rules that match by name. Those rules are matched against this agent's node
+     * name.
      */
     public static RequiredPermission read(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.READ);
     }
 
     /**
-     * Requires write access to a resource. For a resource type whose ACL rules match by name, such
-     * as {@code agent} or {@code node}, the token needs access to this agent's node name.
+     * Requires write access to a resource. Some resource types, such as {@code agent} and {@code
+     * node}, have ACL rules that match by name. Those rules are matched against this agent's node
+     * name.
      */
     public static RequiredPermission write(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.WRITE);
     }
 
-    /** Returns whether this agent must resolve the token. */
+    /** Returns whether this agent must resolve the request's ACL token itself. */
     public boolean isLocal() {
         return this != NONE && this != SERVERS;
     }

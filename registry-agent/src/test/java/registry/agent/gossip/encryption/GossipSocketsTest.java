@@ -405,7 +405,8 @@ class GossipSocketsTest {
                             keyring(KEY_ONE).all(),
                             socket.getInputStream(),
                             socket.getOutputStream());
-            // The host registers the connection only after it has read the connection header.
+            // Remove the key before sending the connection header. The host has not registered the
+            // connection yet, because it does so only after reading the header.
             ring.remove(KEY_ONE);
             session.out().write(CONNECTION_HEADER);
             session.out().flush();

@@ -20,7 +20,8 @@ final class ClusterFindings {
     private ClusterFindings() {}
 
     /**
-     * Returns one problem for foreign servers and one for foreign client agents, if there are any.
+     * Returns the problems caused by members of other clusters. All such servers are reported as
+     * one problem, and all such client agents as another.
      *
      * @param foreign the live members of other clusters
      * @param caller determines which nodes the messages may name
@@ -32,10 +33,11 @@ final class ClusterFindings {
             String message =
                     ("Two clusters share this gossip pool: the servers of the other cluster "
                                     + "are %s. First run \"registry leave\" on each of those "
-                                    + "servers. Then, to add them to this cluster, move their data "
-                                    + "directories to another location and restart them. To keep "
+                                    + "servers. To add the servers to this cluster, move their data "
+                                    + "directories elsewhere and start the servers again. To keep "
                                     + "the clusters separate instead, remove this cluster's "
-                                    + "addresses from their retry_join before you restart them")
+                                    + "addresses from retry_join on those servers before you "
+                                    + "start them again")
                             .formatted(names(servers, caller));
             problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
         }

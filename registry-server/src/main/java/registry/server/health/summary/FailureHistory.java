@@ -16,26 +16,32 @@ import registry.server.state.Keys;
 
 /**
  * The past periods in which checks were not passing, derived from the health history. A check
- * stores only the time at which it entered its current status. These periods show whether an
- * instance was already failing before that time, because of a check that has since recovered or
- * been removed.
+ * stores only the time at which it entered its current status. The instance may have been failing
+ * before that time because of another check, which has since recovered or been removed. The periods
+ * reveal such earlier failures.
  *
  * <p>A period is known only if the history contains both its start and its end.
  */
 final class FailureHistory {
     private record Period(String status, Instant start, Instant end) {}
 
-    /** The periods of the checks of each instance and each node, by {@link #ownerKey}. */
+    /**
+     * The periods in which a check was not passing, grouped by the {@link #ownerKey} of the check's
+     * instance or node.
+     */
     private final Map<String, List<Period>> periods = new HashMap<>();
 
-    /** Derives the periods from {@code changes}, which must be ordered from oldest to newest. */
+    /**
+     * Finds the periods in which checks were not passing. The changes must be ordered from oldest
+     * to newest.
+     */
     FailureHistory(Collection<HealthChange> changes) {
         Map<String, Map<String, HealthChange>> lastChangesByOwner = new HashMap<>();
         for (HealthChange change : changes) {
             String owner = ownerKey(change.node(), change.serviceId());
             if (removesInstanceOrNode(change)) {
-                // Removing an instance or a node also removes its checks, but the history has no
-                // separate entries for those checks.
+                // Forget the owner's checks. They were removed along with the instance or node, but
+                // the history does not record their removal separately.
                 lastChangesByOwner.remove(owner);
             } else if (!change.checkId().isEmpty()) {
                 HealthChange previous =

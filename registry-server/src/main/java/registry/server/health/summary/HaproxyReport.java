@@ -40,7 +40,7 @@ record HaproxyReport(
         boolean serving,
         Map<String, Instant> expiringCertificates,
         List<Backend> services) {
-    /** The age at which the last report of a stopped process no longer counts as a problem. */
+    /** How long after its last report a stopped registry-haproxy is still listed as a problem. */
     private static final Duration MAX_REPORT_AGE = Duration.ofDays(1);
 
     /** How long HAProxy may be out of sync with the catalog before a problem is reported. */
@@ -153,8 +153,8 @@ record HaproxyReport(
             boolean isLocal = backend.datacenter().isEmpty();
             Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
             if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
-                // Skip the backend: the service is already reported as down, or a backup is serving
-                // it.
+                // Skip the backend: its service is already reported as down, or HAProxy has failed
+                // over to a backup.
                 continue;
             }
             if (backend.up() == 0 && !backend.stale()) {

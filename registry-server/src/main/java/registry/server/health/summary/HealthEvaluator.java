@@ -47,9 +47,9 @@ import registry.server.state.State;
  *
  * <ol>
  *   <li>Each instance takes the condition of its worst check, including the checks of its node.
- *   <li>A service is down if no instance is usable. Otherwise it is flapping if an instance is
- *       flapping, in maintenance if maintenance is the only problem, and degraded if any other
- *       check is critical or warning.
+ *   <li>A service is down if no instance is usable. Otherwise, it is flapping if an instance is
+ *       flapping. It is in maintenance if maintenance is its only problem. Any other critical or
+ *       warning check makes it degraded.
  *   <li>HAProxy's reports adjust the result. If HAProxy has failed over to a backup, the service
  *       counts as degraded instead of down. Failing requests make a service degraded or down even
  *       if its checks are passing.
@@ -100,7 +100,7 @@ final class HealthEvaluator {
      * @param hasLeader whether this server is the leader or is connected to it
      * @param voters the number of voters; 0 before the cluster is bootstrapped
      * @param unavailable the unavailable voters by name
-     * @param disconnected the addresses of live servers to which this server has no connection
+     * @param disconnected the addresses of live voters to which this server has no connection
      */
     record Servers(
             boolean hasLeader,
@@ -118,9 +118,9 @@ final class HealthEvaluator {
     private final String requestedService;
 
     /**
-     * The recent status changes of each flapping check, newest first. The registration or
-     * deregistration of a check is not a status change. Otherwise, replacing a host or restoring a
-     * snapshot could look like flapping.
+     * The recent status changes of each flapping check, newest first. Registrations and
+     * deregistrations are not counted, so that replacing a host or restoring a snapshot does not
+     * look like flapping.
      */
     private final Map<String, List<HealthChange>> flappingChanges;
 
@@ -343,7 +343,8 @@ final class HealthEvaluator {
         List<CheckSeverity> conditions = new ArrayList<>();
         Map<Instance, List<HealthCheck>> checksByInstance = new IdentityHashMap<>();
         for (Instance instance : instances) {
-            // Node checks come first so that they win a tie: they often cause the other failures.
+            // A failing node check often explains the other failures. List node checks first, so
+            // that they are preferred over service checks of the same severity.
             var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
             checks.addAll(CatalogTable.instanceChecks(state, instance));
             checksByInstance.put(instance, checks);
@@ -417,9 +418,9 @@ final class HealthEvaluator {
 
     /**
      * Returns when a service's problem started, or null if that is unknown. For a service that is
-     * down, this is when its last instance became unusable. Otherwise it is when its first instance
-     * became unhealthy. Further failures of the same instances do not change the result, and
-     * neither does the recovery of a check while another check of its instance keeps failing.
+     * down, this is when its last instance became unusable. For any other service, this is when its
+     * first instance became unhealthy. As long as an instance keeps failing, the failure or
+     * recovery of its individual checks does not change the result.
      */
     private @Nullable Instant problemStart(
             HealthSummary.State health, Map<Instance, List<HealthCheck>> checksByInstance) {
@@ -472,8 +473,8 @@ final class HealthEvaluator {
     }
 
     /**
-     * Returns the backups that HAProxy has failed over to for a service. The result is empty unless
-     * every backend of the service has failed over.
+     * Returns the backup datacenters or services to which HAProxy has failed over for a local
+     * service. The result is empty unless every reported backend of the service has failed over.
      */
     private Set<String> backups(String service) {
         Set<String> backups =

@@ -34,8 +34,7 @@ final class HealthMessages {
 
     /**
      * A type of HAProxy problem. Each constant holds the part of the message that follows "HAProxy
-     * on NODE". Do not change the phrases "instance of" and "catalog:". The {@code registry why}
-     * command uses them to recognize the messages that list services.
+     * on NODE".
      */
     enum Fault {
         HOST_UNREACHABLE("is unreachable: its host does not respond"),
@@ -105,8 +104,8 @@ final class HealthMessages {
     }
 
     /**
-     * Returns a message with the state of a service and the number of its instances in each
-     * condition.
+     * Returns a message that describes the state of a service and counts its instances by status,
+     * such as passing or in maintenance.
      *
      * @param instances the severity of each instance's worst check
      * @param backups the datacenters or services that HAProxy has failed over to, if any
@@ -129,7 +128,9 @@ final class HealthMessages {
     static String failingRequests(String name, State state, HealthEvaluator.Failing failing) {
         String share = failing.percent() == 100 ? "all" : "about " + failing.percent() + "% of";
         String servers =
-                failing.servers().isEmpty() ? "" : " (" + joinNames(failing.servers()) + ")";
+                failing.servers().isEmpty()
+                        ? ""
+                        : " (affected servers: " + joinNames(failing.servers()) + ")";
         return "%s: %s requests through HAProxy on %s are failing%s"
                 .formatted(
                         describeState(List.of(name), state), share, failing.haproxyNode(), servers);
@@ -207,7 +208,7 @@ final class HealthMessages {
                             serverActions(servers));
         }
         if (!servers.disconnected().isEmpty()) {
-            return "The cluster has no reachable leader: cannot connect to %s. Check that the firewall allows connections to this port"
+            return "The cluster has no reachable leader: cannot connect to %s. Check that the firewall allows connections to the server port"
                     .formatted(joinNames(servers.disconnected()));
         }
         return "The cluster has no leader: %s, but no election has succeeded. Check the server logs: %s"
@@ -226,7 +227,7 @@ final class HealthMessages {
                     String condition =
                             switch (reason) {
                                 case UNREACHABLE -> "unreachable";
-                                case DATA_LOST -> "running without the previous Raft data";
+                                case DATA_LOST -> "running with missing Raft data";
                                 case DISCONNECTED -> "not accepting connections from the leader";
                                 case UNHEALTHY -> "running but unhealthy";
                             };
@@ -269,7 +270,7 @@ final class HealthMessages {
     static String remediation(HealthCheck check) {
         String id = check.checkId();
         if (id.equals(HealthCheck.SERF_HEALTH)) {
-            return "Check the agent's log on %s: %s. To remove the node permanently: registry force-leave %s"
+            return "Check the agent's log on %s: %s. If the node will not return, remove it: registry force-leave %s"
                     .formatted(check.node(), SHOW_AGENT_LOG, shellQuote(check.node()));
         }
         if (check.isMaintenance()) {
@@ -309,7 +310,7 @@ final class HealthMessages {
         return "HAProxy on " + node + " " + type.text + joinNames(details);
     }
 
-    /** Returns the service of a backend, such as "web" or "web in dc2". */
+    /** Returns a backend's name for messages, such as "web" or "web in dc2". */
     static String backendName(Backend backend) {
         String datacenter = backend.datacenter();
         return backend.service() + (datacenter.isEmpty() ? "" : " in " + datacenter);
@@ -345,8 +346,8 @@ final class HealthMessages {
                         : "expire " + EXPIRY_FORMAT.format(firstExpiry);
         return isCa
                 ? ("CA certificates on %s %s: add a new CA certificate to ca_file or ca_path "
-                                + "and run \"registry reload\" on every agent, then replace the "
-                                + "agent certificates with ones from the new CA and reload again")
+                                + "and run \"registry reload\" on every agent. Then replace the "
+                                + "agent certificates with ones signed by the new CA, and reload again")
                         .formatted(joinNames(nodes), expiry)
                 : "TLS certificates on %s %s: replace the certificate files, then run \"registry reload\" on each node"
                         .formatted(joinNames(nodes), expiry);

@@ -44,7 +44,7 @@ import registry.server.state.StateStore;
  *
  * <p>A background thread runs once a second on every server and records when each voter went
  * missing from gossip. On the leader, it also records when each problem first appeared and logs
- * changes of the headline. While there is no leader, it logs the reason once a minute.
+ * changes of the summary's message. While there is no leader, it logs the reason once a minute.
  */
 public final class HealthSummaryEndpoint implements AutoCloseable {
 
@@ -69,8 +69,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private static final Duration CACHE_TTL = Duration.ofMillis(500);
 
     /**
-     * The time that a live server must be unhealthy before it is reported. This hides short delays,
-     * and gives gossip time to detect a server that has actually failed.
+     * How long a live server must be unhealthy before the summary reports it. This grace period
+     * hides short delays, and gives gossip time to detect a server that has actually failed.
      */
     private static final Duration UNHEALTHY_GRACE_PERIOD = Duration.ofSeconds(12);
 

@@ -20,13 +20,13 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.Peer;
 
 /**
- * The health summary findings that agents publish through gossip: expiring certificates, failed
- * registrations, and warnings about their hosts.
+ * The problems that agents report through gossip for the health summary: expiring certificates,
+ * failed registrations, and warnings about their hosts.
  */
 final class MemberFindings {
     /**
-     * The upper limit on how early a certificate's expiration is reported. Reporting starts when a
-     * tenth of the certificate's lifetime remains, but no earlier than this long before it expires.
+     * The maximum notice period for an expiring certificate. The notice period is a tenth of the
+     * certificate's lifetime, capped at this value.
      */
     private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
 
@@ -34,7 +34,10 @@ final class MemberFindings {
 
     private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
 
-    /** Returns the problems of the nodes and services that the caller may read. */
+    /**
+     * Returns the problems that members report through gossip. Omits the problems of nodes and
+     * services that the caller may not read.
+     */
     static List<Finding> of(List<Peer> members, Authorizer caller, Instant now) {
         List<Peer> alive =
                 members.stream()

@@ -132,7 +132,7 @@ class HealthEvaluatorTest {
     void outageDoesNotIncludeFailureOfDeregisteredInstanceWithSameId() {
         registerCheck("a", "web", "critical", "2026-01-02T10:00:00Z");
         test.deregister("{\"Node\": \"a\", \"ServiceID\": \"web\"}");
-        // The history does not record a new check that has no output.
+        // Register the check without output, so that the history does not record it.
         test.registerAsAgent(
                 """
                 {"Node": "a", "Address": "x", "Service": {"Service": "web"}, "Checks": [
@@ -288,7 +288,7 @@ class HealthEvaluatorTest {
                     """
                     _node_maintenance | To end maintenance, run on a: registry maint -disable
                     _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
-                    serfHealth | Check the agent's log on a: journalctl -u registry. To remove the node permanently: registry force-leave a
+                    serfHealth | Check the agent's log on a: journalctl -u registry. If the node will not return, remove it: registry force-leave a
                     http | To repeat the check now, run on a: curl -X PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" http://127.0.0.1:8500/v1/agent/check/run/http
                     """)
     void suggestsRemediationForFailingCheck(String check, String remediation) {
@@ -349,7 +349,7 @@ class HealthEvaluatorTest {
                 .isEqualTo("web is down");
         assertThat(messages(summary()))
                 .containsExactly(
-                        "web is down: all requests through HAProxy on lb are failing (a/web)");
+                        "web is down: all requests through HAProxy on lb are failing (affected servers: a/web)");
         String expiring = "\"expiringCertificates\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
         assertThat(headlineAfterReport(expiring.formatted(2026), ""))
                 .isEqualTo("HAProxy on lb has an expired certificate: /shop.pem");
@@ -474,9 +474,9 @@ class HealthEvaluatorTest {
                     true  | 5 | s3 s4=UNHEALTHY | Server s3 is unreachable. Server s4 is running but unhealthy: 3 of 5 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network. Check the log on s4: journalctl -u registry
                     false | 3 | s1 s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Servers s1 and s3 are unreachable. Start s1 and s3, or check the network
                     false | 2 | s1 | The cluster has no leader: 1 of 2 servers is available, but a quorum requires 2. Server s1 is unreachable. Start s1, or check the network
-                    false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running without the previous Raft data. Start s3, or check the network. Check the log on s1: journalctl -u registry
+                    false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running with missing Raft data. Start s3, or check the network. Check the log on s1: journalctl -u registry
                     false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs: journalctl -u registry
-                    false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to this port
+                    false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to the server port
                     true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the server port (ports.server, default 8300) is open on s3
                     false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that the number of joined servers has reached bootstrap_expect: registry members
                     """)
