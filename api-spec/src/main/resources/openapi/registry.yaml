@@ -9,13 +9,15 @@ info:
     The HTTP API of a registry agent. It is compatible with Consul 1.9.8; additions are marked "Not in Consul".
 
     A path parameter at the end of a path can contain slashes. Request bodies are parsed as JSON regardless of their
-    `Content-Type`. Field names are case-insensitive, and unknown fields are rejected. Errors are returned as plain
-    text. Every endpoint returns 405 for a `HEAD` request, and 200 with an `Allow` header for an `OPTIONS` request.
-    A request is rejected with 400 if a name, value or parameter exceeds its limit.
+    `Content-Type`. Field names are case-insensitive. Unknown fields are rejected, except in the `Definition` of
+    a catalog check. Errors are returned as plain text.
+    Every endpoint returns 405 for a `HEAD` request, and 200 with an `Allow` header for an `OPTIONS` request.
+    A request is rejected with 400 if a name, field or parameter exceeds its limit, and with 413 if its body or a KV
+    value is too large.
 
     When ACLs are enabled, send a token in the `X-Consul-Token` header, as a bearer token, or in the `token` query
-    parameter. A request without a token uses the agent's default token or the anonymous token. Endpoints that return
-    lists omit the entries that the token may not read.
+    parameter. A request without a token uses the agent's default token, or the anonymous token if the agent has no
+    default token. Endpoints that return lists omit the entries that the token may not read.
 servers:
   - url: http://127.0.0.1:8500
 security:
@@ -106,9 +108,9 @@ paths:
       tags: [catalog]
       summary: Deregister a node, service or check
       description: |-
-        Removes the service instance or check that the body names. If the body has neither `ServiceID` nor `CheckID`,
-        removes the node
-        with all of its services and checks.
+        Removes the service instance with the given `ServiceID`, or the check with the given `CheckID`. If the body has
+        both fields, `CheckID` is ignored. If the body has neither field, removes the node with all of its services and
+        checks.
 
         Required ACL: `node:write`.
       parameters:
@@ -812,7 +814,7 @@ paths:
         - name: locked
           in: query
           allowEmptyValue: true
-          description: With `recurse`, returns only keys that are locked by a session. Not in Consul.
+          description: With `recurse` or `keys`, returns only keys that are locked by a session. Not in Consul.
           schema: {type: string}
         - $ref: '#/components/parameters/keys'
         - $ref: '#/components/parameters/separator'
@@ -2361,7 +2363,7 @@ paths:
       tags: [operator]
       summary: Change the primary gossip encryption key
       description: |-
-        Makes all members encrypt with a key that is already installed.
+        Sets the key that all members use to encrypt gossip messages. The key must already be installed.
 
         Required ACL: `keyring:write`.
       parameters:
@@ -2510,7 +2512,7 @@ paths:
       parameters:
         - name: policy
           in: query
-          description: Returns only entries that are linked to the policy with this ID.
+          description: Returns only tokens that are linked to the policy with this ID.
           schema: {type: string}
         - name: role
           in: query
@@ -2735,7 +2737,7 @@ paths:
       parameters:
         - name: policy
           in: query
-          description: Returns only entries that are linked to the policy with this ID.
+          description: Returns only roles that are linked to the policy with this ID.
           schema: {type: string}
       responses:
         '200':
@@ -3460,7 +3462,8 @@ paths:
       tags: [agent]
       summary: Read thread stacks
       description: |-
-        Returns the stack traces of all threads instead of a Go profile. Requires `enable_debug`.
+        Returns the stack traces of all platform threads instead of a Go profile. Virtual threads are not included.
+        Requires `enable_debug`.
 
         Required ACL: `operator:read`.
       responses:
@@ -3603,7 +3606,7 @@ components:
     max_stale:
       name: max_stale
       in: query
-      description: Allows a stale read if the data is no older than this duration.
+      description: Allows a stale read from a server that has heard from the leader within this duration.
       schema: {type: string}
     cached:
       name: cached
@@ -3921,7 +3924,7 @@ components:
         BindName: {type: string, description: 'Name of the identity, role or policy to attach to the token. `${value.NAME}` is replaced with the value of the JWT claim that the auth method maps to NAME. The value is converted to lowercase.'}
         BindVars:
           type: object
-          description: Variables of a templated policy. They accept the same placeholders as `BindName`.
+          description: Variables of a templated policy. Their values can contain the same placeholders as `BindName`.
           properties:
             Name: {type: string}
         CreateIndex: {type: integer, description: Raft index at which the object was created.}
@@ -4021,7 +4024,7 @@ components:
           type: integer
           format: int64
           description: |-
-            Time in nanoseconds during which the session's locks cannot be acquired again after the session is invalidated.
+            Lock delay in nanoseconds. After the session is invalidated, no session can acquire its locks until this delay has passed.
         Behavior:
           type: string
           enum: [release, delete]
@@ -4141,7 +4144,7 @@ components:
           type: array
           items: {type: string}
           description: |-
-            IDs of node checks. The session is invalidated when one becomes critical. Defaults to `["serfHealth"]`.
+            IDs of node checks. The session is invalidated when any of these checks becomes critical or is removed. Defaults to `["serfHealth"]`.
         Checks:
           type: array
           items: {type: string}
@@ -4196,7 +4199,7 @@ components:
                       Datacenter: {type: string, description: Name of the datacenter.}
             OnlyPassing:
               type: boolean
-              description: Whether to also exclude instances that have a check in the warning state.
+              description: Whether to exclude instances that have a check in the warning state, in addition to critical instances.
             IgnoreCheckIDs: {type: [array, 'null'], items: {type: string}, description: IDs of checks that are ignored when the query determines whether an instance is healthy.}
             Near: {type: string, description: "Name of the node whose instances are listed first. `_agent` selects the node of the agent that receives the request, and `_ip` selects the node that has the client's IP address."}
             Tags:
@@ -4282,7 +4285,7 @@ components:
         ID: {type: string, description: 'ID of the instance, unique on its node. Defaults to the service name.'}
         Service: {type: string, description: Name of the service.}
         Tags: {type: [array, 'null'], items: {type: string}, description: Tags of the instance.}
-        Address: {type: string, description: 'Address of the instance. If empty, use the node''s address.'}
+        Address: {type: string, description: 'Address of the instance. If it is empty, clients should use the node''s address.'}
         TaggedAddresses:
           type: object
           additionalProperties: {$ref: '#/components/schemas/ServiceAddress'}
@@ -4426,7 +4429,7 @@ components:
         Leader:
           type: boolean
           description: Whether the cluster has a reachable leader. If `false`, the summary shows the last known state.
-        Complete: {type: boolean, description: Whether the token may read all data that the summary is based on.}
+        Complete: {type: boolean, description: Whether the token has permission to read all data that the summary is based on.}
         Services: {type: integer, description: Number of services.}
         Totals:
           type: [object, 'null']
@@ -4873,7 +4876,7 @@ components:
       description: The health of the servers.
       properties:
         Healthy: {type: boolean, description: Whether all servers are healthy.}
-        FailureTolerance: {type: integer, description: Number of voters that can fail without a loss of quorum.}
+        FailureTolerance: {type: integer, description: Number of healthy voters that can fail without a loss of quorum.}
         Servers:
           type: array
           items:
@@ -4896,7 +4899,7 @@ components:
       description: The health of the cluster and the state of each server as reported by Autopilot.
       properties:
         Healthy: {type: boolean, description: Whether all servers are healthy.}
-        FailureTolerance: {type: integer, description: Number of voters that can fail without a loss of quorum.}
+        FailureTolerance: {type: integer, description: Number of healthy voters that can fail without a loss of quorum.}
         OptimisticFailureTolerance: {type: integer}
         Servers:
           type: object

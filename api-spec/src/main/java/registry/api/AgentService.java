@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A service instance as its own agent reports it. {@code contentHash} is present only in the
- * response for a single service. {@code proxy} and {@code connect} are present only if the
- * registration contained them.
+ * response of {@code GET /v1/agent/service/ID}. {@code proxy} and {@code connect} are present only
+ * if the registration contained them.
  */
 public record AgentService(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String kind,

@@ -13,7 +13,7 @@ import registry.api.json.Strings;
  *   <li>A server was elected leader.
  * </ul>
  *
- * @param id a unique ID that sorts in chronological order
+ * @param id a unique ID. IDs sort in the order in which the entries were recorded.
  * @param time when the change happened. A check result that an agent reports uses that agent's
  *     clock. Other events use the leader's clock.
  * @param from the previous status, or an empty string if the check or instance is new

@@ -94,7 +94,7 @@ public record HealthSummary(
      * @param suppressed whether another problem already explains this one. For example, an
      *     unreachable node explains why a service on that node is degraded.
      * @param causes the checks that cause the problem, at most {@link #MAX_CAUSES}. Warnings come
-     *     last. Apart from that, checks that affect more instances come first.
+     *     after all other checks. Within each group, checks that affect more instances come first.
      * @param services the services whose backends are affected by an HAProxy problem. The list is
      *     empty if the problem affects HAProxy as a whole, and for other kinds of problems.
      */

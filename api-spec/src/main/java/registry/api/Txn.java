@@ -19,7 +19,7 @@ public record Txn(List<Op> ops) {
         ops = List.copyOf(ops);
     }
 
-    /** Returns whether any operation is a write. Otherwise the transaction is read-only. */
+    /** Returns true if any operation is a write, or false if the transaction is read-only. */
     public boolean writes() {
         return ops.stream().anyMatch(Op::writes);
     }

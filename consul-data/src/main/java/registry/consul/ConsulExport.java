@@ -117,7 +117,7 @@ public final class ConsulExport {
 
     /**
      * Converts a registry snapshot to Consul's rows, and passes the header and each row to {@code
-     * lines}. The output has the same format as that of {@link ConsulState#decode}.
+     * lines}. The output has the same format as the output of {@link ConsulState#decode}.
      */
     public static void decode(InputStream archive, Consumer<JsonNode> lines) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);

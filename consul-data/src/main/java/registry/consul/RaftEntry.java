@@ -28,7 +28,7 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
     record Chunk(long command, long part, long parts) {
         /**
          * Parses the {@code Extensions} field of a log entry. The field contains a protobuf message
-         * whose first three fields are the command ID, the number of this chunk and the total
+         * whose first three fields are the command ID, this chunk's sequence number and the total
          * number of chunks.
          */
         static Chunk of(byte[] extensions) throws IOException {

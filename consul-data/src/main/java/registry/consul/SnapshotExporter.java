@@ -196,8 +196,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      * Converts a service.
      *
      * @param byAgent whether an agent registered the service. Consul agents always send a map of
-     *     tagged addresses. If the service has no tagged addresses, that field is therefore an
-     *     empty map if this flag is true, and null otherwise.
+     *     tagged addresses. A service without tagged addresses is therefore exported with an empty
+     *     map if an agent registered it, and with null otherwise.
      */
     private static Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);
@@ -301,7 +301,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
 
     /**
      * Writes Consul's last-modified indexes for tables and service names. Each one is set to the
-     * index of the whole state, which is at least as high as the real value.
+     * index of the whole state, which is never lower than the index of the table's or service's
+     * last change.
      */
     private void indexes() throws IOException {
         Set<String> names = new TreeSet<>(List.of("checks", "coordinates", "kvs", "nodes"));

@@ -71,9 +71,9 @@ class ConsulExportTest {
     }
 
     /**
-     * Returns the encoded bytes of the next value in hexadecimal, with map fields sorted by name.
-     * The values of {@code CreateIndex}, {@code ModifyIndex}, {@code Hash} and {@code Type} are
-     * omitted.
+     * Reads the next value and returns a string that describes its encoding. Scalars appear as
+     * hexadecimal bytes, and map fields are sorted by name. The values of {@code CreateIndex},
+     * {@code ModifyIndex}, {@code Hash} and {@code Type} are omitted.
      */
     private static String encoding(MessageUnpacker in, byte[] all) throws IOException {
         int from = (int) in.getTotalReadBytes();

@@ -474,12 +474,18 @@ public final class Cluster implements AutoCloseable {
         net.apply();
     }
 
-    /** Partitions these nodes from all other nodes and guests, in both directions. */
+    /**
+     * Partitions these nodes from all other agents, in both directions. The other agents include
+     * those that were created by {@link #prepareGuest}.
+     */
     public void isolate(Node... side) {
         isolate(List.of(side));
     }
 
-    /** Partitions these nodes from all other nodes and guests, in both directions. */
+    /**
+     * Partitions these nodes from all other agents, in both directions. The other agents include
+     * those that were created by {@link #prepareGuest}.
+     */
     public void isolate(Collection<Node> side) {
         Network net = network();
         for (Node one : side) {

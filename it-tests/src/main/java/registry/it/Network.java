@@ -90,7 +90,7 @@ final class Network implements AutoCloseable {
 
     private final List<String> withoutUdp = new ArrayList<>();
 
-    /** The sender addresses that are blocked from port 8300, by receiver address. */
+    /** The addresses that may not connect to a host's port 8300, keyed by the host's address. */
     private final Map<String, List<String>> blockedRpcSenders = new TreeMap<>();
 
     private final Map<String, DelayLine> delayed = new TreeMap<>();
@@ -174,8 +174,8 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * Drops all UDP packets that this node receives from other hosts. Takes effect on {@link
-     * #apply}.
+     * Drops all UDP packets that the node at {@code address} receives from other hosts. Takes
+     * effect on {@link #apply}.
      */
     synchronized void blockUdp(String address) {
         withoutUdp.add(address);
@@ -190,7 +190,7 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * Adds latency to every frame that this node exchanges with other hosts. Takes effect
+     * Adds latency to every frame that the given node exchanges with other hosts. Takes effect
      * immediately.
      */
     synchronized void delay(String node, Duration latency) {

@@ -33,7 +33,7 @@ public final class Ports {
     /**
      * Returns {@code count} free ports between {@code first} and {@code last}, inclusive.
      *
-     * @throws IllegalStateException if the range has no unreserved block left
+     * @throws IllegalStateException if all blocks of ports in the range are already reserved
      */
     public static synchronized int[] freeBetween(int first, int last, int count) {
         var ports = new int[count];

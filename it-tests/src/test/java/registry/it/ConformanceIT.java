@@ -57,7 +57,7 @@ final class ConformanceIT {
                     "dns",
                     "cli");
 
-    /** The addresses of the agents for cross-datacenter calls, by node name. */
+    /** The address of each agent in the cross-datacenter tests, keyed by node name. */
     private static final Map<String, String> DATACENTERS =
             Map.of(
                     "dc1-s1", "127.0.41.1",
@@ -92,15 +92,13 @@ final class ConformanceIT {
     private enum Via {
         HTTP,
         /**
-         * The route through a client agent that is connected to a single server. The calls that are
-         * replayed on this route include the blocking queries, which take twenty seconds.
+         * The requests go through a client agent that is connected to a single server. They include
+         * the blocking queries, which take twenty seconds.
          */
         CLIENT,
         HTTPS,
         UNIX,
-        /**
-         * The route for cross-datacenter calls, which are sent to the agents of three datacenters.
-         */
+        /** Cross-datacenter calls, which are sent to the agents of three datacenters. */
         WAN;
 
         /**
@@ -191,8 +189,8 @@ final class ConformanceIT {
             replayAcrossDatacenters(directory, consul, responses);
             return;
         }
-        // Choose ports from the range that the recording used. The comparison ignores differences
-        // between two numbers in this range.
+        // Choose ports from the range that Consul used during the recording. When responses are
+        // compared, any two numbers in this range count as equal.
         int[] ports = Ports.freeBetween(28_000, 29_999, 11);
         var setup =
                 AgentProcess.agent()
@@ -330,7 +328,7 @@ final class ConformanceIT {
         return setup.prepare();
     }
 
-    /** Returns a builder for the agent that serves the ACL calls. */
+    /** Returns a builder for the agent against which the recorded ACL calls are replayed. */
     private static AgentProcess.Builder aclAgent(int[] ports) {
         return AgentProcess.agent()
                 .with("node_name", "n1acl")
@@ -392,8 +390,8 @@ final class ConformanceIT {
     }
 
     /**
-     * Prints three counts for each group: matching calls, calls with an allowed difference (broken
-     * down by kind), and calls with an unexpected difference.
+     * Prints, for each group of calls, how many calls match and how many have an unexpected
+     * difference. Calls with an allowed difference are counted by the kind of difference.
      */
     private static void report(List<Call> calls, Map<String, AllowedDifference> allowed, Via via)
             throws IOException {

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a node with a damaged database recovers all of its state from the rest of the cluster.
+ * Also tests the manual recovery of a single server.
  */
 @ExtendWith(NodeLogs.class)
 final class DamagedDatabaseIT {
@@ -177,8 +178,8 @@ final class DamagedDatabaseIT {
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
-                // A truncated manifest may still be usable, so that case does not always cause a
-                // repair.
+                // Skip these assertions for a truncated manifest, which may still be usable and
+                // then needs no repair.
                 assertThat(victim.agent().log()).contains("replaced damaged database");
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }

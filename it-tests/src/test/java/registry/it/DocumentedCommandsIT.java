@@ -30,7 +30,9 @@ final class DocumentedCommandsIT {
             {"service": {"name": "web", "port": 8500, "check": {"tcp": "127.0.0.1:8500", "interval": "1s"}}}
             """;
 
-    /** The timeout for one block. The slowest block starts a cluster of four agents. */
+    /**
+     * The timeout for running one code block. The slowest block starts a cluster of four agents.
+     */
     private static final Duration BLOCK_TIMEOUT = Duration.ofMinutes(3);
 
     @TempDir private Path directory;

@@ -152,7 +152,10 @@ final class FuzzIT {
         assertThat(checks.get(0).get("Status").asText()).isEqualTo("passing");
     }
 
-    /** Deletes the data that the inputs created, so that any remaining memory growth is a leak. */
+    /**
+     * Deletes the keys, nodes, services and checks that the inputs created, so that their memory
+     * does not count as a leak.
+     */
     private static void deleteFuzzData(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
             if (!key.asText().startsWith("keep")) {

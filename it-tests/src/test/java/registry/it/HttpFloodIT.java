@@ -184,8 +184,8 @@ final class HttpFloodIT {
                             .mapToObj(set::formatted)
                             .collect(Collectors.joining(",", "[", "]")));
         }
-        // Allow anonymous requests to read one key. To serve an anonymous prefix query, the server
-        // then has to check the permission for every key under the prefix.
+        // Allow anonymous requests to read one key. This makes anonymous prefix queries expensive,
+        // because the server has to check the permission for every key under the prefix.
         write(
                 server,
                 "/v1/acl/policy",

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests unmodified third-party Java clients against an agent with ACLs enabled. This test covers
- * only client libraries that Maven can download. {@code make interop} covers the remaining clients.
+ * only client libraries that Maven can download. {@code make interop} covers all clients.
  */
 final class InteropIT {
     private static final List<String> CLIENTS = List.of("kiwiproject", "ecwid", "vertx");

@@ -115,8 +115,8 @@ final class MakeRunIT {
                 backends.add(ProcessHandle.of(pid("backend-" + number)).orElseThrow());
             }
             backends.forEach(ProcessHandle::destroyForcibly);
-            // Until a killed process has exited, its socket accepts connections that never get a
-            // response.
+            // Wait for the killed backends to exit. Until then, their sockets still accept
+            // connections, which never get a response.
             await().until(() -> backends.stream().noneMatch(ProcessHandle::isAlive));
             int sentBeforeExit = load.sent();
             await().atMost(60, SECONDS)

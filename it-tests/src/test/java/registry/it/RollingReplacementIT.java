@@ -116,8 +116,8 @@ final class RollingReplacementIT {
     /**
      * Starts the cluster, HAProxy and the load.
      *
-     * @param previousReleaseClients the number of client agents that run the previous release. It
-     *     is ignored if that release has not been built.
+     * @param previousReleaseClients the number of client agents that run the previous release. If
+     *     that release has not been built, all agents run the current build.
      */
     private void start(Cluster.Builder builder, int previousReleaseClients) throws Exception {
         System.out.println("rolling replacement: seed " + seed);

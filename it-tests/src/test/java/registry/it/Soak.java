@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.function.IntPredicate;
 
 /**
- * Controls how long the tests in {@code make soak} run. The system property {@code
- * registry.minutes} sets the duration of each test, and the default is 20 minutes.
+ * Controls how long the time-limited tests in {@code make soak} run. The system property {@code
+ * registry.minutes} sets the duration of each such test. The default is 20 minutes.
  */
 public final class Soak {
     public static final Duration LENGTH =

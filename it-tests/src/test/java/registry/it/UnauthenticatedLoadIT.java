@@ -49,9 +49,9 @@ final class UnauthenticatedLoadIT {
 
     /**
      * The minimum interval between new attack connections, which allows at most 500 connections per
-     * second in total. The interval grows by {@code NANOS_PER_BYTE} for each initial byte that a
-     * connection sends, which limits this data to 20 MB per second. The attackers are rate limited
-     * because they share the CPUs with the agents.
+     * second in total. The interval grows by {@code NANOS_PER_BYTE} for each byte that an attacker
+     * sends right after connecting, which limits that traffic to 20 MB per second. The attackers
+     * are rate limited because they share the CPUs with the agents.
      */
     private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 

@@ -52,7 +52,10 @@ final class ClusterComponents {
     /** The local server, or null on a client agent. */
     final @Nullable Server server;
 
-    /** The directory of remote datacenters, or null on a client agent or if none is configured. */
+    /**
+     * The directory of remote datacenters. It is null on a client agent, and if {@code
+     * retry_join_wan} is empty.
+     */
     private final @Nullable WanDirectory datacenters;
 
     private final RetryingServerClient router;

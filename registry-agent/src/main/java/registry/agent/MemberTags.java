@@ -16,7 +16,7 @@ final class MemberTags {
     static SortedMap<String, String> of(AgentConfig config, String nodeId) {
         SortedMap<String, String> tags = new TreeMap<>();
         tags.put("acls", config.acl().server().enabled() ? "1" : "0");
-        // The registry version replaces Consul's Git revision.
+        // Consul puts its Git revision after the colon. This agent puts the registry version there.
         tags.put("build", ConsulVersion.TEXT + ":" + Version.REGISTRY);
         tags.put("dc", config.node().datacenter());
         tags.put("id", nodeId);

@@ -23,8 +23,8 @@ import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 
 /**
- * Dependency rules for the agent's packages. Each third-party library is confined to the code that
- * adapts it.
+ * Dependency rules for the agent's packages. Libraries such as Jetty, JGroups and RocksDB are
+ * confined to the code that adapts them.
  */
 @AnalyzeClasses(packages = "registry.agent", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {

@@ -11,7 +11,8 @@ final class AotTrainingMain {
 
     /** Splits each argument at spaces and runs it as a command line. */
     public static void main(String[] lines) {
-        // Main.main makes this call too, so the cache must contain the classes that it loads.
+        // Main.main makes this call too. Repeat it here to add the classes that the call loads to
+        // the AOT cache.
         HostEnvironment.setProcessName(Main.class);
         for (String line : lines) {
             Main.run(line.split(" ", -1));

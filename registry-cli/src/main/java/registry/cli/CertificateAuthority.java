@@ -49,7 +49,8 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
     /**
      * Reads a CA from PEM files.
      *
-     * @throws IOException if a file cannot be read or is invalid, with a message for the user
+     * @throws IOException if a file cannot be read or is invalid. The message is suitable for
+     *     display to the user.
      */
     static CertificateAuthority read(Path certificate, Path key, Path directory)
             throws GeneralSecurityException, IOException {

@@ -1,8 +1,8 @@
 package registry.cli;
 
 /**
- * An exception that ends a command with an exit code. Its message is printed to standard error
- * unless it is empty.
+ * An exception that ends a command with an exit code. A non-empty message is printed to standard
+ * error.
  */
 final class CommandException extends RuntimeException {
     private static final long serialVersionUID = 1L;

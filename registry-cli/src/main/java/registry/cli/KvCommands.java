@@ -209,7 +209,8 @@ final class KvCommands {
             importEntries(flags, terminal, agent, () -> Terminal.open(argument));
             return;
         }
-        // Copy the input to a file, because it is read twice and may not fit in memory.
+        // Copy standard input to a file, because the import reads the data twice and the data may
+        // not fit in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
             // Do not use Files.copy, which would recreate the file without its owner-only

@@ -13,7 +13,7 @@ import registry.common.client.UrlQuery;
 
 /**
  * The session that holds a lock. A background thread renews the session until {@link #close} is
- * called.
+ * called or the session no longer exists.
  */
 final class LockSession implements AutoCloseable {
     /**
@@ -29,8 +29,8 @@ final class LockSession implements AutoCloseable {
     static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
-     * How long renewals may keep failing before the child is terminated. This timeout leaves the
-     * child enough time to exit before the TTL expires.
+     * How long renewals may keep failing before the child process is terminated. This timeout
+     * leaves the process enough time to exit before the session's TTL expires.
      */
     static final Duration RENEWAL_TIMEOUT = TTL.minus(KILL_GRACE_PERIOD).minusSeconds(1);
 

@@ -48,8 +48,8 @@ public final class Main {
             new CommandSpecs(Main.class, "+agent").with("+settings", AgentFlags::options);
 
     /**
-     * The implementation of a command. If it returns normally, the exit code is 0. It reports a
-     * failure by throwing an exception.
+     * The implementation of a command. A command that returns normally exits with code 0. To report
+     * a failure, the command throws an exception.
      */
     interface Action {
         void run(Flags flags, Terminal terminal, AgentConnection agent)

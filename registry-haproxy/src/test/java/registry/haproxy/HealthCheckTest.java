@@ -196,9 +196,9 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     /**
-     * During a reload, an instance may change after HAProxy has read haproxy.cfg but before it
-     * reads the state file. The newer state must not override the server addresses in the
-     * haproxy.cfg that HAProxy has read.
+     * During a reload, an instance may change after HAProxy has read haproxy.cfg but before HAProxy
+     * reads the state file. The state file is then newer than the configuration, but it must not
+     * override the configured server addresses.
      */
     @Test
     void savedStateNeverChangesTheAddressOfAServer() throws Exception {

@@ -57,8 +57,8 @@ final class RecipesTest {
     private static final String PUBLISHED_SERVICE = "published";
 
     /**
-     * The executor for the recipes. They spend most of their time waiting, so more of them can run
-     * in parallel than is usual for tests.
+     * The executor for the recipes. A recipe spends most of its time waiting, so several can run in
+     * parallel without overloading the host.
      */
     @AutoClose private final ExecutorService runs = Executors.newFixedThreadPool(6);
 

@@ -21,9 +21,9 @@ public final class IgnoredParams {
     public static final String PARAM = "_ignored";
 
     /**
-     * The pattern that every parameter name of a write route matches. Other names are not reported
-     * to the server. A URL has at most 1,000 parameters, so limiting the length of each name also
-     * limits the size of the reported list.
+     * The pattern that an ignored parameter's name must match to be reported to the server. All
+     * parameters of write routes match it. A URL has at most 1,000 parameters, so limiting the
+     * length of each name also limits the size of the reported list.
      */
     private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
 
@@ -31,8 +31,8 @@ public final class IgnoredParams {
 
     /**
      * Returns the value to send in {@link #PARAM}: the comma-separated names from {@code urlParams}
-     * that the route does not accept. Names that no write route could declare are left out. Returns
-     * an empty string if no name remains.
+     * that the route does not accept. Names that do not match the {@code NAME} pattern are left
+     * out. Returns an empty string if no name remains.
      */
     public static String encode(RpcRoute route, Collection<String> urlParams) {
         return urlParams.stream()

@@ -27,8 +27,8 @@ import registry.rpc.transport.PeerDialer;
  */
 public final class RemoteServer implements RpcTarget, AutoCloseable {
     /**
-     * The time that a request's timeout allows in addition to the server's maximum processing time.
-     * Cancellations and chunk fetches use this value as their entire timeout.
+     * The margin that is added to the server's maximum processing time to compute a request's
+     * timeout. Cancellations and chunk fetches use this value as their entire timeout.
      */
     private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
@@ -42,9 +42,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The maximum size of a request that does not count against the quota of the client that sent
-     * it. Such small requests need no quota, because the per-client connection limit already bounds
-     * their total memory.
+     * The size up to which a request is exempt from the sending client's quota. Such small requests
+     * need no quota, because the per-client connection limit already bounds their total memory.
      */
     private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
 

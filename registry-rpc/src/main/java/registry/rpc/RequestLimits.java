@@ -15,9 +15,9 @@ public record RequestLimits(BodyLimits bodies) {
     public static final int MAX_TOKEN_LENGTH = 1024;
 
     /**
-     * The maximum length of the key or name in a URL path. It is much higher than the limits for
-     * new data, so that imported data with long names can still be read and deleted. Consul limits
-     * URLs to about the same length.
+     * The maximum length of the key or name in a URL path. This limit is much higher than the
+     * limits for new data, so that imported data with long names can still be read and deleted.
+     * Consul limits URLs to about the same length.
      */
     static final int MAX_LOOKUP_LENGTH = 1 << 20;
 

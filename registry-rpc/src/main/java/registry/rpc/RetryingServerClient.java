@@ -89,8 +89,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      * Selects the server for the next attempt.
      *
      * @param allowStale whether the request is a stale read, which any server can serve
-     * @param lastFailed the server on which the previous attempt failed; avoid it if possible. Null
-     *     if this is the first attempt or the previous attempt found no server.
+     * @param lastFailed the server on which the previous attempt failed, which should be avoided if
+     *     possible. It is null if this is the first attempt or the previous attempt found no
+     *     server.
      * @return the server, or null if none is currently available
      */
     protected abstract @Nullable RpcTarget selectServer(
@@ -112,8 +113,8 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
 
     /**
      * Returns how long a server may wait for a leader in each attempt, or 0 for no wait. If there
-     * are other servers, keep this below {@link #LEADER_WAIT_TIMEOUT_MILLIS} to leave time to try
-     * one of them.
+     * are other servers, the value should be less than {@link #LEADER_WAIT_TIMEOUT_MILLIS}, so that
+     * the client has time to try another server.
      */
     protected abstract int maxServerLeaderWaitMillis();
 

@@ -46,8 +46,8 @@ public enum RouteFlag {
      */
     READ,
     /**
-     * The query reads the catalog or prepared queries. {@code discovery_max_stale} applies, and the
-     * response has the header {@code X-Consul-Effective-Consistency}.
+     * The query reads the catalog, health data or prepared queries. {@code discovery_max_stale}
+     * applies, and the response has the header {@code X-Consul-Effective-Consistency}.
      */
     DISCOVERY,
     /** The response has node or service addresses, which {@code translate_wan_addrs} rewrites. */
@@ -59,7 +59,10 @@ public enum RouteFlag {
     UNCACHEABLE,
     /** The agent has its own HTTP handler for this route and does not simply forward it. */
     AGENT_HANDLER,
-    /** The route supports blocking queries ({@code ?index} or {@code ?hash}). */
+    /**
+     * The route may keep a request open on the agent, either for a blocking query ({@code ?index}
+     * or {@code ?hash}) or to stream the log.
+     */
     WAITS,
     /** The route may be called very frequently, so it bypasses Javalin to reduce overhead. */
     FREQUENT

@@ -19,7 +19,7 @@ public interface RpcRoute {
     String CLIENT_IP_PARAM = "_ip";
 
     /**
-     * The request type, which determines the servers that may handle a request and how it is
+     * The request type. It determines which servers may handle a request and how the request is
      * retried. The ordinal is part of the wire format.
      */
     enum Kind {

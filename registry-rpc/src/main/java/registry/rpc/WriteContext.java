@@ -4,9 +4,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The request ID of the write that the current thread is handling. This context lets the ID be
- * attached to proposed commands without passing it through every method. If an endpoint proposes
- * several commands for one write, it must propose them in the same order on every attempt.
+ * The request ID of the write that the current thread is handling. The code that proposes commands
+ * reads the ID from this context, so the ID does not have to be passed through every method. If an
+ * endpoint proposes several commands for one write, it must propose them in the same order on every
+ * attempt.
  */
 public final class WriteContext {
     private static final ScopedValue<WriteContext> CURRENT = ScopedValue.newInstance();

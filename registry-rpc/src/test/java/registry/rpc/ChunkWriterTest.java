@@ -17,7 +17,10 @@ class ChunkWriterTest {
         return Thread.startVirtualThread(() -> writer.write("client", out -> out.write(7)));
     }
 
-    /** An agent may receive the headers of a large response and never fetch the body. */
+    /**
+     * Verifies that a response whose body is never fetched does not block other responses. An agent
+     * may receive the headers of a large response and never fetch the body.
+     */
     @Test
     void unfetchedResponsesDoNotConsumeQuota() throws Exception {
         List<Thread> unread = new ArrayList<>();

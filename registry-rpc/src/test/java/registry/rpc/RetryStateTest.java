@@ -99,8 +99,8 @@ class RetryStateTest {
     }
 
     /**
-     * An unknown outcome must be retried even if no leader wait time is left, as can happen on a
-     * server that forwards a request.
+     * A write whose outcome is unknown must be retried even if its leader wait timeout has elapsed.
+     * This case can occur on a server that forwards a request.
      */
     @Test
     void retriesUnknownOutcomeForAtLeastTwoSeconds() {
@@ -119,8 +119,8 @@ class RetryStateTest {
         assertThat(read.recordFailure(noLeader, 0, minute)).isNull();
         assertThat(read.recordFailure(noLeader, minute, minute + 1)).isNull();
         assertThat(read.recordFailure(noLeader, 2 * minute, 2 * minute)).isEqualTo(noLeader);
-        // This failure comes long after the query's five-minute wait time, so it no longer resets
-        // the retry deadline.
+        // This failure comes long after the query's five-minute wait time has expired, so the
+        // failure does not reset the retry deadline.
         assertThat(read.recordFailure(noLeader, 0, 10 * minute)).isEqualTo(noLeader);
     }
 

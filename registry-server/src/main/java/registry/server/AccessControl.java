@@ -127,7 +127,7 @@ final class AccessControl implements AclFilter {
 
     /**
      * Returns the blocking query indexes that the caller may see. The index of the requested
-     * service is omitted if the caller may not read that service. Otherwise, the index would reveal
+     * service is omitted if the caller may not read that service, because the index would reveal
      * that the service exists.
      */
     private PSortedMap<String, Long> indexes(

@@ -21,7 +21,10 @@ import registry.server.config.AclConfig;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.txn.TxnEndpoint;
 
-/** Verifies that reads which examine many hidden rows are throttled per client. */
+/**
+ * Verifies that reads are throttled per client if they examine many rows that the client's ACL
+ * token may not read.
+ */
 class ExpensiveReadsTest {
     private static final String FLOODER = "10.0.0.1 127.0.0.1";
     private static final String SAME_AGENT = "10.0.0.1 127.0.0.2";

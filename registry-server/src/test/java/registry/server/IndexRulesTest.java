@@ -23,8 +23,8 @@ import registry.server.state.StateCodec;
 import registry.server.state.TableDef;
 
 /**
- * Tests that each write advances exactly the indexes listed in docs/internals/state.md. Source:
- * Consul 1.9.8
+ * Tests that each write advances exactly the indexes listed in docs/internals/state.md. The
+ * expected indexes follow Consul 1.9.8.
  */
 class IndexRulesTest {
     @AutoClose private final TestServer test = new TestServer();

@@ -68,7 +68,7 @@ class PermissionsTest {
 
     private static String read(TestServer test, String method, String name, String... params) {
         var reply = test.get(method, name, params);
-        // A denied transaction has a body that lists its errors.
+        // Also check the body, because the response to a denied transaction lists its errors there.
         boolean hasResponse = reply.found() || reply.body().length > 0;
         return hasResponse ? new String(reply.body(), UTF_8) : "absent";
     }

@@ -62,7 +62,8 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException, InterruptedException {
-        // Nested test classes share the cluster of the outer class.
+        // Start the cluster only once, so that nested test classes share the cluster of the outer
+        // class.
         if (process == null) {
             var command = new ArrayList<>(List.of(RegistryBinary.path()));
             command.addAll(options);

@@ -49,7 +49,10 @@ public final class WatchJsonDefaults {
         return entries;
     }
 
-    /** Adds the missing fields to the definitions in a list of checks, in place. */
+    /**
+     * Adds default values for the fields that are missing from each check's {@code Definition}.
+     * Modifies the list in place and returns it.
+     */
     public static JsonNode checks(JsonNode checks) {
         for (JsonNode check : checks) {
             if (check.path("Definition") instanceof ObjectNode given) {

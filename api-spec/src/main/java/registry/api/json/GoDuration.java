@@ -40,7 +40,8 @@ public final class GoDuration {
     /**
      * Parses a duration.
      *
-     * @throws IllegalArgumentException if the syntax is invalid or the duration exceeds 292 years
+     * @throws IllegalArgumentException if the syntax is invalid, the text is longer than 100
+     *     characters, or the duration exceeds 292 years
      */
     public static Duration parse(String text) {
         boolean negative = text.startsWith("-");

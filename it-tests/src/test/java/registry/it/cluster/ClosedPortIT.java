@@ -78,8 +78,8 @@ final class ClosedPortIT {
 
     /**
      * Verifies that the leader does not transfer leadership when no other server could win an
-     * election. The test kills one follower, and blocks the other follower from connecting to any
-     * server.
+     * election. The test kills one follower, and blocks the other follower from connecting to the
+     * RPC port of any server.
      */
     @Tag("soak")
     @Test

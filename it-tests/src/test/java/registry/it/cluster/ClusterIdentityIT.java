@@ -438,7 +438,7 @@ final class ClusterIdentityIT {
         setClusterName(survivor, newName);
     }
 
-    /** Starts a single-server cluster that is named after its server. */
+    /** Starts a single-server cluster. Both the server and the cluster are named {@code name}. */
     private static Node startServer(Cluster cluster, String name, String address) {
         return startServer(cluster, name, address, Map.of());
     }

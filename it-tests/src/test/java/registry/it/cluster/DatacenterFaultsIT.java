@@ -43,7 +43,7 @@ final class DatacenterFaultsIT {
 
     /**
      * A background load generator with two threads, one that reads a key and one that writes it.
-     * Each thread pauses for 100 ms between requests.
+     * Each thread pauses for 100 ms after each response.
      */
     private static final class BackgroundLoad implements AutoCloseable {
         private final ConcurrentLinkedQueue<RequestResult> results = new ConcurrentLinkedQueue<>();
@@ -320,9 +320,9 @@ final class DatacenterFaultsIT {
     }
 
     /**
-     * Measures the traffic between one idle server and the remote datacenter. Multiplies it by
-     * three to estimate the traffic of all local servers, and asserts that the total is below a
-     * limit.
+     * Asserts that the idle traffic between the two datacenters is below 600 bytes per second. The
+     * total is estimated as three times the traffic of {@code server}, because the local datacenter
+     * has three servers.
      */
     private static void assertIdleTrafficIsLow(Node server, List<Node> remoteServers)
             throws Exception {

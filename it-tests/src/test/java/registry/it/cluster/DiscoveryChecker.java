@@ -198,7 +198,8 @@ final class DiscoveryChecker {
 
     /**
      * Returns whether the response comes from the cluster under test. Records a violation if the
-     * response lists an unknown instance or lacks the required marker.
+     * response lists an unknown instance, or if it lacks the marker instance that identifies this
+     * cluster.
      */
     private boolean checkCluster(Source source, long sent, Response response) {
         Set<String> foreign = difference(response.passing(), knownInstances);

@@ -67,7 +67,10 @@ final class DurabilityWorkload extends Workload {
         }
     }
 
-    /** Returns the number of acknowledged writes that this workload still tracks. */
+    /**
+     * Returns the number of acknowledged writes that this workload still tracks. A deregistered
+     * service counts as two writes: its registration and its deregistration.
+     */
     long count() {
         return keys.size() + services.size() + 2L * deregisteredIds.size();
     }

@@ -53,7 +53,10 @@ enum Fault {
     enum Effect {
         /** The victims keep running and can reach a quorum. */
         CONNECTED,
-        /** The victims are stopped or cut off from the quorum. All other agents can reach it. */
+        /**
+         * The victims are stopped or cut off from the quorum. All other agents can reach the
+         * quorum.
+         */
         DISCONNECTED,
         /** The victims may keep running or exit. */
         MAY_EXIT,

@@ -27,9 +27,9 @@ final class MembershipObservations {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The polling interval for a single observer. It is multiplied by the number of observers, so
-     * each of ten observers is polled every 50 ms. This keeps the total request rate constant, so
-     * that polling does not take CPU time from gossip in a large cluster.
+     * The base polling interval, which is multiplied by the number of observers. For example, with
+     * ten observers, each is polled every 50 ms. The total request rate thus stays constant, and
+     * polling does not take CPU time from gossip in a large cluster.
      */
     private static final Duration POLL_INTERVAL_PER_OBSERVER = Duration.ofMillis(5);
 

@@ -143,7 +143,7 @@ final class MixedFaultsIT {
                                 discovery);
                 discovery.startInstances();
                 discovery.addMarker(cluster.awaitLeader());
-                // Let the workloads warm up the agents before the discovery deadline starts,
+                // Run the workloads before the discovery checker starts to enforce its deadline,
                 // because the first requests to a new agent are slow.
                 workloads.forEach(Workload::start);
                 awaitRounds(watchers);

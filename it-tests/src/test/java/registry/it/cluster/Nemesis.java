@@ -145,9 +145,9 @@ final class Nemesis {
     }
 
     /**
-     * Stops a random service instance, and keeps the fault active for at least a minimum duration.
-     * That duration is fixed for faults that are designed to test service discovery, and random for
-     * all others.
+     * Keeps the fault active for a minimum duration, and stops a random service instance during the
+     * fault. The minimum duration is fixed for faults that are designed to test service discovery,
+     * and random for all others.
      *
      * <p>If the cluster keeps its quorum, this method also measures the time until a write
      * succeeds. For a fault that tests service discovery, the method then waits for discovery to

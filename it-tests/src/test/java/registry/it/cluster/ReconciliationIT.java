@@ -74,7 +74,7 @@ final class ReconciliationIT {
                         "{\"Node\":\"c1\"}")) {
             put(c2, "/v1/catalog/deregister", deregistration);
             // The agent watches its own node in the catalog. Without that watch, the repair could
-            // take up to a minute.
+            // have to wait up to five minutes for the next full sync.
             long restoreMillis = millisUntil(Duration.ofSeconds(30), this::assertFullyRegistered);
             System.out.printf(
                     "%s deregistered through the catalog API: restored after %d ms%n",

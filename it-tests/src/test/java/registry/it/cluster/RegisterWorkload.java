@@ -21,9 +21,9 @@ import registry.it.cluster.Operation.Outcome;
 
 /**
  * A workload that sends consistent reads, writes and check-and-set operations to a few keys through
- * every agent, and verifies that the history of each key is linearizable. Keys are replaced
- * regularly to keep the histories short. A write with an unknown outcome is recorded as possibly
- * applied.
+ * every agent, and verifies that the history of each key is linearizable. The workload regularly
+ * switches to new keys to keep the histories short. A write with an unknown outcome is recorded as
+ * possibly applied.
  */
 final class RegisterWorkload extends Workload {
     private static final int WORKERS_PER_AGENT = 2;

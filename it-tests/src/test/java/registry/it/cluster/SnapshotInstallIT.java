@@ -17,7 +17,7 @@ import registry.it.NodeLogs;
 
 /**
  * Verifies that a server installs a snapshot after it has fallen behind the leader's compacted log.
- * Its blocking queries must wake up, and no index may decrease.
+ * The blocking queries on that server must wake up, and no index may decrease.
  */
 @ExtendWith(NodeLogs.class)
 final class SnapshotInstallIT {

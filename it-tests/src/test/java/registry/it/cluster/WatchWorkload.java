@@ -15,9 +15,10 @@ import registry.common.client.RegistryClient;
 
 /**
  * A workload that detects lost wakeups of blocking queries. Two watchers per agent watch the same
- * key, one in the default and one in the stale consistency mode. The key is written again only
- * after all watchers have seen the previous value, so a later write cannot hide a lost wakeup. The
- * index that a watcher receives must never decrease.
+ * key, one in the default and one in the stale consistency mode. Before it writes the key again,
+ * the workload waits until all watchers have seen the previous value or a lost wakeup has been
+ * recorded. A later write therefore cannot hide a lost wakeup. The index that a watcher receives
+ * must never decrease.
  */
 final class WatchWorkload extends Workload {
     private static final Duration WAIT_TIME = Duration.ofSeconds(40);

@@ -110,7 +110,7 @@ record ChangeScenarios(HaproxyEnvironment site) {
     /**
      * Toggles the check of one instance between critical and passing {@code hertz} times per second
      * for the given time. Afterward, the method measures how long one change to critical and one
-     * change to passing take to reach HAProxy. The result includes the longer delay.
+     * change to passing take to reach HAProxy. The result reports the longer of these two delays.
      */
     FlapResult flap(int rate, int hertz, Duration time) {
         Instance victim = site.instances().get(1);
@@ -160,8 +160,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
     /**
      * The result of a registry outage.
      *
-     * @param catchUpMillis the time from the agent's restart until a newly registered instance has
-     *     served its first request
+     * @param catchUpMillis the time from when the restarted agent is ready until a newly registered
+     *     instance has served its first request
      */
     record OutageResult(Outcome outcome, int served, double catchUpMillis) {}
 

@@ -107,7 +107,7 @@ final class EchoBackend implements AutoCloseable {
         }
     }
 
-    /** Reads a line and returns it without its terminator. */
+    /** Reads a line and returns it without surrounding whitespace. */
     static String readLine(InputStream in) throws IOException {
         var line = new StringBuilder();
         for (int next = in.read(); next != '\n'; next = in.read()) {

@@ -12,9 +12,9 @@ import java.util.stream.Stream;
 import registry.it.haproxy.ChangeScenarios.Outcome;
 
 /**
- * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. The
- * result for a count is that of the worst run. For other measurements, it is the median of the
- * runs. Two environment variables control the benchmark:
+ * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. For
+ * counts, the table reports the highest value of all runs. For other measurements, it reports the
+ * median. Two environment variables control the benchmark:
  *
  * <ul>
  *   <li>{@code BENCH_RUNS=1}: the number of runs of each measurement (default: 5)
@@ -84,8 +84,8 @@ final class HaproxyBench {
     }
 
     /**
-     * Runs a section several times, each in a new environment. A failed run is reported and does
-     * not abort the others.
+     * Runs a section several times, each in a new environment. A failure during the warm-up or the
+     * measurement is reported and does not abort the remaining runs.
      */
     private void runSection(String name, int agents, Consumer<HaproxyEnvironment> run) {
         runSection(name, agents, HaproxyEnvironment.BACKENDS, RELOAD_INTERVAL, run);

@@ -194,9 +194,9 @@ final class HaproxyEnvironment implements AutoCloseable {
 
     /**
      * Writes the configuration file of {@code registry-haproxy} with the given service entries.
-     * This method indents the entries, unless {@code services} also contains a top-level {@code
-     * publish} section. In that case, the caller must indent them. A running {@code
-     * registry-haproxy} is not notified.
+     * Does not notify a running process. The entries are indented automatically. If {@code
+     * services} also contains a top-level {@code publish} section, the caller must indent them
+     * instead.
      */
     void writeServices(String services) {
         writeConfig(
@@ -504,8 +504,9 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Waits until HAProxy serves the port or, if {@code served} is false, until it stops serving
-     * the port. Returns the milliseconds elapsed since {@code sinceNanos}.
+     * Waits until HAProxy can send new requests to the instance on {@code port}. If {@code served}
+     * is false, waits until HAProxy no longer can. Returns the milliseconds elapsed since {@code
+     * sinceNanos}.
      */
     double millisUntil(int port, boolean served, long sinceNanos) {
         await(() -> socket.servingPorts(WEB).contains(port) == served);

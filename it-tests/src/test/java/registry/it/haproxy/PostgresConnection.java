@@ -17,8 +17,8 @@ final class PostgresConnection implements AutoCloseable {
     private static final int PROTOCOL_VERSION = 3 << 16;
 
     /**
-     * The offset of the first value in a DataRow message, after the column count and the length of
-     * that value.
+     * The offset of the first value in the body of a DataRow message. The value follows the column
+     * count (2 bytes) and its own length (4 bytes).
      */
     private static final int FIRST_VALUE_OFFSET = 6;
 

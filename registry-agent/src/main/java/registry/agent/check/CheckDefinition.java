@@ -16,9 +16,9 @@ import registry.api.json.Json;
 
 /**
  * A health check definition from a configuration file, a flag or the API. The components are named
- * after Consul's JSON fields. A missing string is empty, and a missing or zero duration is null.
- * The legacy {@code script} field of Consul 0.3 is converted to the {@code args} {@code
- * ["/bin/sh","-c",SCRIPT]}.
+ * after Consul's JSON fields. A missing string is empty, and a missing or zero duration is null. In
+ * a configuration file, the legacy {@code script} field of Consul 0.3 is converted to an {@code
+ * args} list that runs the script with {@code /bin/sh -c}.
  *
  * @param id the check ID; if empty, {@code LocalState} derives one
  * @param status the initial status; critical if empty

@@ -29,7 +29,7 @@ public final class CheckScheduler {
     /**
      * The minimum jitter window. A check first runs at a random time within the jitter window. The
      * window is {@link #JITTER_PER_CHECK} times the number of checks that are waiting for their
-     * first run, but no shorter than this minimum.
+     * first run. It is at least this minimum and at most the check's interval.
      */
     private static final Duration MIN_JITTER = Duration.ofMillis(100);
 
@@ -76,7 +76,7 @@ public final class CheckScheduler {
     }
 
     /**
-     * Starts a periodic check or an alias check of another node.
+     * Starts a periodic check, or an alias check that follows the health of another node.
      *
      * @param restricted whether to block connections to link-local and cloud metadata addresses
      * @param servers the client with which an alias check reads the checks of another node

@@ -21,7 +21,8 @@ import registry.common.util.ByteArrays;
  * provides. The exit status is interpreted as in {@link ScriptCheck}. The check is critical if the
  * container is not running.
  *
- * @param shell ignored, because {@code args} is executed directly, as in Consul 1.9.8
+ * @param shell ignored, because the check's {@code args} are executed without a shell, as in Consul
+ *     1.9.8
  */
 public record DockerCheck(String dockerContainerId, String shell) implements Check {
     private static final URI ENGINE =

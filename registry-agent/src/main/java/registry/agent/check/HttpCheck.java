@@ -108,7 +108,7 @@ record HttpCheck(
                 verb = "GET";
                 payload = "";
             }
-            // As in Go, a custom Host header applies until the first absolute redirect.
+            // As in Go, a custom Host header applies until the first redirect to an absolute URL.
             boolean keepsHost =
                     fields.containsKey("Host")
                             && GoUrl.parse(response.location()).scheme().isEmpty();

@@ -12,8 +12,8 @@ import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 
 /**
- * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. Source:
- * pkg.go.dev/golang.org/x/net/http/httpproxy
+ * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. The rules
+ * are based on Go's {@code golang.org/x/net/http/httpproxy} package.
  */
 record ProxyEnvironment(String http, String https, List<String> noProxy) {
     static final ProxyEnvironment SYSTEM = of(System.getenv());

@@ -55,8 +55,8 @@ public record ScriptCheck() implements Check {
         Thread reader = output.read(process.getInputStream());
         try {
             boolean exited = process.waitFor(timeout.toNanos(), TimeUnit.NANOSECONDS);
-            // The result is known once the process exits. Kill any child process that still holds
-            // the pipe open.
+            // The check result is known once the script exits. If a child process still holds the
+            // output pipe open, kill the process group.
             if (exited && !reader.join(OUTPUT_DRAIN_TIMEOUT)) {
                 killGroup(process);
             }
@@ -103,8 +103,8 @@ public record ScriptCheck() implements Check {
 
     /**
      * Returns the path of an executable, searching {@code PATH} if the name contains no slash.
-     * Resolving it in advance gives a precise error, whereas {@code setsid} would only report a
-     * generic failure.
+     * Resolving the path in advance gives a precise error if the executable cannot be run.
+     * Otherwise, {@code setsid} would report only a generic failure.
      *
      * @throws IOException with Go's message if the file does not exist or is not executable
      */

@@ -46,8 +46,9 @@ final class TcpDialer {
                     new ThreadPoolExecutor.DiscardPolicy());
 
     /**
-     * The link-local and cloud metadata networks. Restricted checks may not connect to them,
-     * because a metadata service gives the host's credentials to any local process.
+     * The link-local and cloud metadata networks. Checks that are run by {@link #runRestricted} may
+     * not connect to them, because a metadata service gives the host's credentials to any local
+     * process.
      */
     private static final List<IpNetwork> METADATA_NETWORKS =
             Stream.of(
@@ -156,7 +157,7 @@ final class TcpDialer {
      * Verifies that the check may reach a host through a proxy. A name that cannot be resolved
      * locally is allowed, because the proxy resolves it.
      *
-     * @throws IOException if the check runs in {@code runRestricted} and all addresses of the host
+     * @throws IOException if the check runs in restricted mode and all addresses of the host
      *     are blocked
      */
     static void checkAllowed(String host, Duration timeout)
@@ -199,7 +200,8 @@ final class TcpDialer {
             return new InetAddress[] {InetAddress.ofLiteral(host)};
         }
         if (host.matches("[0-9.]+")) {
-            // The system resolver treats 127.1 as an IP address, but Go treats it as a host name.
+            // The system resolver treats a short form such as 127.1 as an IP address, but Go treats
+            // it as a host name. Fail the lookup, as Consul would.
             throw new IOException(errorPrefix + "no such host");
         }
         var lookup = new FutureTask<>(() -> InetAddress.getAllByName(host));

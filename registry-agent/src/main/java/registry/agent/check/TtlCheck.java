@@ -5,8 +5,8 @@ import java.time.Duration;
 
 /**
  * A check that becomes critical if it is not updated within its TTL. An update only moves the
- * deadline and does not reschedule the timer. When the timer fires, it waits again if the deadline
- * has moved. This class is thread-safe.
+ * deadline and does not reschedule the timer. If the deadline has moved by the time the timer
+ * fires, the timer is set again. This class is thread-safe.
  */
 public final class TtlCheck implements CheckScheduler.Job {
     /** The prefix of the output of a check whose TTL has expired. */

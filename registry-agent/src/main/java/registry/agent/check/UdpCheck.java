@@ -9,8 +9,8 @@ import java.net.SocketTimeoutException;
 import registry.common.net.HostPort;
 
 /**
- * A check that sends a datagram with one zero byte and fails if the port is reported as
- * unreachable. It passes when a response arrives, or when the timeout expires without one.
+ * A check that sends a datagram with one zero byte. It passes when a response arrives, or when the
+ * timeout expires without one. It fails on a network error, such as an unreachable port.
  */
 record UdpCheck(String udp) implements Check {
     @Override

@@ -81,8 +81,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Returns the services that the files define. All other settings are validated but not used.
-     * Validation covers keys, value types, and check and watch definitions.
+     * Returns the services that the files define. The other settings are not used, but their keys
+     * and value types are validated, as are check and watch definitions.
      */
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
@@ -184,8 +184,8 @@ public final class ConfigLoader {
     }
 
     private void readAll() {
-        // List flags are added before the files, so that their values come first in the merged
-        // lists. Scalar flags are added after the files, so that they override the files.
+        // Flags with list values are added before the files, so that their values come first in the
+        // merged lists. All other flags are added after the files, so that they override the files.
         ObjectNode lists = sources.flags().deepCopy();
         lists.removeIf(value -> !value.isArray());
         ObjectNode values = sources.flags().deepCopy();

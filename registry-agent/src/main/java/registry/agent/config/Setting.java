@@ -59,8 +59,8 @@ record Setting(
     }
 
     /**
-     * Returns the duration after checking its minimum. If the setting is marked {@code positive}, a
-     * zero or negative value selects the default.
+     * Returns the duration, or throws if it is below the setting's minimum. If the setting is
+     * marked {@code positive}, a zero or negative value selects the default.
      */
     Duration inRange(Duration value) {
         if (positive && !value.isPositive()) {

@@ -21,7 +21,7 @@ import registry.common.cli.SpellingSuggestions;
 /**
  * Validates one source against the known keys. Each source is validated before the merge, so that
  * errors can name the source. The resulting tree uses the canonical key names of {@code
- * settings.txt}, has no nulls, and has only values of the correct types.
+ * settings.txt}, omits settings whose value is null, and has only values of the correct types.
  */
 final class SourceValidator {
     /** The keys whose values must not appear in error messages. */

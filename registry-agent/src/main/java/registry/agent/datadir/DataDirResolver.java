@@ -15,7 +15,8 @@ import registry.common.os.PrivateFiles;
 public record DataDirResolver(Path path, boolean temporary) implements AutoCloseable {
     /**
      * Opens the data directory. A missing directory is created with owner-only permissions, because
-     * the database contains secrets.
+     * the database contains secrets. If no data directory is configured, a temporary one is
+     * created.
      *
      * @throws IOException if the directory cannot be created
      */

@@ -206,7 +206,7 @@ record AuthoritativeAnswers(
             answerLimit = Math.min(answerLimit, config.dns().addressLimit());
         }
         int maxAnswers = Math.min(answerLimit, lookup.sizeLimit().maxFittingAnswers(type));
-        // Detect duplicates with separate keys instead of with the records themselves.
+        // To detect duplicates, store a key for each record instead of the record itself.
         // Record.hashCode() is slow, because it encodes the record on every call.
         var seen = new HashSet<Object>();
         var random = ThreadLocalRandom.current();

@@ -10,9 +10,9 @@ import java.net.InetAddress;
  */
 record DnsPeer(InetAddress address, InetAddress local) {
     /**
-     * Returns whether the client is on this host or in a private network. The source address may be
-     * spoofed, but it is still safe to rely on. A response to a private address cannot reach a
-     * victim on a public network.
+     * Returns whether the client is on this host or in a private network. Spoofing a private source
+     * address does not enable an amplification attack on a public network, because the response
+     * goes to the private address.
      */
     boolean isPrivate() {
         if (address.isLoopbackAddress()

@@ -235,7 +235,8 @@ public final class DnsServer implements AutoCloseable {
         try {
             return nonBlockingHandler.answer(packet, true, client);
         } catch (WouldBlockException e) {
-            // Release the permit before blocking, so that other queries can proceed.
+            // Run the blocking handler after releasing the permit, so that other queries can
+            // proceed.
         } finally {
             cpuPermits.release();
         }

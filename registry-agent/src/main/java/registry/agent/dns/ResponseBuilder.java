@@ -7,7 +7,7 @@ import org.xbill.DNS.Record;
 
 /**
  * A DNS response before truncation. Each answer is grouped with its additional records, so that
- * they are dropped together.
+ * truncation drops the answer and those records together.
  */
 final class ResponseBuilder {
     record Group(Record answer, List<Record> extras) {}

@@ -78,7 +78,7 @@ final class UdpSockets implements AutoCloseable {
         } catch (IOException e) {
             channel.close();
             // A new IPv6 address cannot be bound until duplicate address detection has finished. A
-            // later scan retries it.
+            // later scan of the host's addresses tries to bind it again.
             if (!isWildcard || !"Cannot assign requested address".equals(e.getMessage())) {
                 throw e;
             }

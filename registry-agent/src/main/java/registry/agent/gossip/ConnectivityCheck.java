@@ -52,8 +52,9 @@ public final class ConnectivityCheck {
     }
 
     /**
-     * Returns a description of the problem and its fix, or empty if all heartbeats arrive. Blocks
-     * for several seconds if an address is unreachable.
+     * Returns an explanation of why a neighbor's heartbeats do not arrive and how to fix that. The
+     * result is empty if all heartbeats arrive. Blocks for several seconds if an address is
+     * unreachable.
      */
     public Optional<String> diagnose() {
         MemberRecord neighbor = silentNeighbor;

@@ -49,8 +49,8 @@ class Dissemination {
 
     /**
      * The rate limit for sending the full member table. After this node sends records in a table
-     * comparison, it ignores new comparisons for this time multiplied by the number of members.
-     * With 100 members, that is five seconds.
+     * comparison, it ignores new comparisons for a period that grows by this amount per member.
+     * With 100 members, the period is five seconds.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -77,8 +77,9 @@ class Dissemination {
     private long digestChangedAt;
 
     /**
-     * Creates the component for {@code node}, whose current neighbors are provided by {@code
-     * detector}.
+     * Creates the dissemination component of {@code node}.
+     *
+     * @param detector supplies the node's current neighbors
      */
     Dissemination(LocalNode node, FailureDetector detector) {
         this.node = node;
@@ -178,8 +179,8 @@ class Dissemination {
     }
 
     /**
-     * Reports an unresponsive process directly to all live servers, which is faster than gossiping
-     * the update.
+     * Reports an unresponsive process directly to all other live servers. A direct report reaches
+     * them faster than gossip.
      */
     void reportToServers(ProbeTarget suspect) {
         for (MemberRecord member : node.table.all()) {

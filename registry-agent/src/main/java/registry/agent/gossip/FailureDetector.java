@@ -70,9 +70,9 @@ class FailureDetector {
     private static final long RESTART_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * The failure timeout for a process that another member has reported as failed and that this
-     * node has never heard from. The timeout is long enough for a heartbeat or a refutation to
-     * arrive.
+     * How long this node waits for a heartbeat or a refutation after another member reports a
+     * process as failed. It applies if this node does not probe the process or has never heard from
+     * it.
      */
     static final long REPORTED_FAILURE_TIMEOUT_MILLIS = HEARTBEAT_INTERVAL_MILLIS + 100;
 
@@ -258,8 +258,9 @@ class FailureDetector {
     }
 
     /**
-     * Selects a neighbor whose heartbeats are missing, preferably a server, or null if there is
-     * none. Emits a {@code HeartbeatsMissing} action if the selection has changed.
+     * Selects a neighbor whose heartbeats are missing, preferably a server. If the selection has
+     * changed, emits a {@code HeartbeatsMissing} action with that neighbor, or with null if no
+     * heartbeats are missing anymore.
      */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =

@@ -226,7 +226,8 @@ public final class GossipMembership implements Membership {
     /**
      * Runs {@link #open} on a background thread, so that the agent's startup can continue. Finding
      * other members can take seconds when all agents start together. A server that has seed
-     * addresses but no stored Raft peers must call {@link #open} instead.
+     * addresses but no stored Raft peers must call {@link #open} instead, because it has to find
+     * the existing members before it decides whether to bootstrap a cluster.
      *
      * @throws IOException if the TCP port cannot be bound. The port is checked before this method
      *     returns, so that startup fails before any cluster state is written.

@@ -45,8 +45,8 @@ final class GossipTcp extends TCP {
     private static final int ID_BYTES = 16;
 
     /**
-     * The maximum size of a message. It is the maximum size of the member table plus 256 KiB for
-     * the message's other fields.
+     * The maximum size of a message, in bytes. The limit is the maximum size of the member table
+     * plus 256 KiB for the message's other fields.
      */
     static final int MAX_MESSAGE_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 

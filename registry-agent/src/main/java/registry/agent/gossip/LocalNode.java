@@ -120,8 +120,9 @@ final class LocalNode {
      *
      * <p>A record is about this node if it has this node's process ID, name or node ID. Such a
      * record may be a failure report, a forgery, or the record of another process. To override a
-     * failure report, this node only has to announce a new version of its record. To override the
-     * other two, it must also raise its incarnation above the received one.
+     * failure report, this node only has to announce a new version of its record. To override a
+     * forgery or another process's record, this node must also raise its incarnation above the
+     * received one.
      *
      * @return whether this node must announce a new version of its record
      */

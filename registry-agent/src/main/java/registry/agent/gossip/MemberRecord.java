@@ -73,8 +73,8 @@ record MemberRecord(
      */
     boolean isWellFormed(long wallMillis) {
         InetSocketAddress socketAddress = socketAddress();
-        // Only the canonical form of an address is accepted, so that per-address limits cannot be
-        // bypassed.
+        // Accept only the canonical form of an address. Otherwise, a peer could bypass per-address
+        // limits by writing the same address in different ways.
         return !name.isBlank()
                 && socketAddress != null
                 && address.equals(IpAddresses.shortest(socketAddress.getAddress()))

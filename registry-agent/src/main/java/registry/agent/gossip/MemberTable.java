@@ -25,8 +25,8 @@ import registry.rpc.membership.MembershipView.State;
  * The in-memory table of all known members, by name. Failed and left members stay in the table
  * until they are reaped. This class is thread-safe.
  *
- * <p>The tables of different nodes converge regardless of the order in which records arrive. Clock
- * skew does not affect which record wins, because {@link #supersedes} does not compare timestamps.
+ * <p>The tables of different nodes converge regardless of the order in which records arrive. {@link
+ * #supersedes} decides which record wins, without reading the local clock.
  *
  * <p>The timeout for reaping a failed member also applies to the catalog. After that timeout,
  * {@link registry.server.leader.SerfHealthReconciler} deregisters the member's node.
@@ -168,8 +168,8 @@ final class MemberTable {
      *
      * <p>An update displaces a member if it has the member's name or node ID, but differs in a
      * field that never changes while a process runs, such as the process ID or the address. An
-     * update with a lower incarnation displaces no member. Neither does a live record of the same
-     * node after a restart at the same address.
+     * update does not displace the member if the update has a lower incarnation, or if it is a live
+     * record of the same node after a restart at the same address.
      */
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")
@@ -310,7 +310,10 @@ final class MemberTable {
         return Optional.ofNullable(keys.get(process)).map(members::get);
     }
 
-    /** Returns the other live processes that have the record's name or node ID. */
+    /**
+     * Returns the live members that have the same name or node ID as {@code record} but belong to a
+     * different agent process.
+     */
     synchronized List<MemberRecord> findConflicts(MemberRecord record) {
         List<MemberRecord> conflicts = new ArrayList<>();
         for (String key : new String[] {key(record.name()), keys.get(record.id())}) {

@@ -39,8 +39,8 @@ public interface Membership extends MembershipView, AutoCloseable {
 
     /**
      * Registers a listener that is called once, with the reason, if this node must stop. This
-     * happens if this node fails to join the cluster within {@code retry_max} times {@code
-     * retry_interval}. It also happens if an older live member has this node's name or ID, unless
+     * happens if {@code retry_max} is set and this node has not joined the cluster after that many
+     * retry intervals. It also happens if an older live member has this node's name or ID, unless
      * the cluster has already accepted this node.
      */
     void onFatal(Consumer<String> listener);

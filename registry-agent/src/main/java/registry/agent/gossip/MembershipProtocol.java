@@ -34,7 +34,7 @@ import registry.rpc.membership.MembershipView.State;
  *
  * <ol>
  *   <li><b>Join.</b> The node contacts its seeds, obtains the member table, and checks that its own
- *       name is not taken. Other members do not store its record until {@link
+ *       name is not taken. Other members do not store its record until the node has handled {@link
  *       ProtocolEvent.Started}. An agent that fails during startup therefore does not reset the
  *       failure timer of its previous process.
  *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
@@ -134,7 +134,8 @@ class MembershipProtocol {
     /**
      * A pending failure report.
      *
-     * @param due the time at which the report is applied unless the member refutes it
+     * @param due the time on the protocol's clock, in milliseconds, at which the report is applied
+     *     unless the member refutes it
      */
     private record Suspicion(MemberRecord failure, long due) {}
 
@@ -418,8 +419,8 @@ class MembershipProtocol {
 
     /**
      * Handles evidence that an agent process is alive, and clears any suspicion of that process. If
-     * the member table lists the process as failed or left, this node sends the record to the
-     * process, which can then refute it.
+     * the member table lists the process as failed or left, this node sends the process its member
+     * record, so that the process can refute that state.
      */
     private void onAlive(UUID process) {
         Suspicion cleared = suspicions.remove(process);
@@ -432,7 +433,7 @@ class MembershipProtocol {
             requestRefutation(member);
         } else if (member != null && hasReconnected) {
             // When two processes connect to each other simultaneously, one connection is closed
-            // and its messages may be lost. Compare tables to recover them.
+            // and its messages may be lost. Compare the member tables to recover the lost updates.
             dissemination.compare(member);
         }
     }
@@ -510,7 +511,8 @@ class MembershipProtocol {
 
     /**
      * Handles the sender's own record in a received message. Stores the record unless the sender is
-     * still starting, and responds with the full member table if the sender requested it.
+     * still starting. If the sender requested the full member table, sends the table, subject to a
+     * rate limit.
      *
      * <p>Both steps are skipped if another live process has the sender's name or node ID. A
      * sender's own earlier process, from before a restart, does not count as a conflict.
@@ -555,10 +557,10 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether the record that a process has sent about itself conflicts with its stored
-     * record. They conflict if they differ, the stored record is live, and the sent record does not
-     * supersede it. The caller then sends the stored record to the process, so that the process can
-     * refute it.
+     * Returns whether the record that a process has sent about itself contradicts the stored record
+     * of that process. This is the case if the stored record is live, and the sent record differs
+     * from it without superseding it. The caller then sends the stored record to the process, so
+     * that the process can refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
         return stored.isLive()
@@ -662,9 +664,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns the stored records that refute the outdated failure reports in {@code records}. A
-     * report is outdated if this node has a newer record in which the member is live. This node's
-     * own record is never returned.
+     * Returns the stored records that refute outdated reports in {@code records}. A report that a
+     * member is not live is outdated if this node has a newer record in which the member is live.
+     * This node's own record is never returned.
      */
     private List<MemberRecord> refutations(List<MemberRecord> records) {
         return records.stream()
@@ -675,8 +677,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Starts probing a member that was reported as failed. Also sends the report to the member, so
-     * that the member can refute it.
+     * Starts probing a member that was reported as failed. If the member was not already a suspect,
+     * this method also sends the report to the member so that the member can refute it.
      */
     private void suspect(MemberRecord member, MemberRecord failure) {
         if (detector.suspect(member)) {
@@ -717,7 +719,7 @@ class MembershipProtocol {
         boolean wasSuspect = suspicions.remove(update.process()) != null;
         boolean isRefutation = wasSuspect || known != null && !wasAlive;
         if (wasSuspect && update.isLive()) {
-            log.debug("suspect member refuted failure report: node={}", update.name());
+            log.debug("member that was suspected of failing is alive: node={}", update.name());
         }
         if (known == null || known.state() != update.state()) {
             log.debug(

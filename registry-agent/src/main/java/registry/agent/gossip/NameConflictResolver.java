@@ -3,7 +3,7 @@ package registry.agent.gossip;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * The state that decides whether this node may keep its name and node ID. There are two kinds of
+ * The resolver that decides whether this node may keep its name and node ID. There are two kinds of
  * evidence for a conflict:
  *
  * <ul>
@@ -20,8 +20,8 @@ final class NameConflictResolver {
     private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * How long a conflict remains active after the last evidence of it has arrived. While a
-     * conflict exists, a new report or claim arrives about every 500 ms.
+     * How long a conflict remains active after the last evidence of it has arrived. Until the
+     * cluster has accepted this node, a conflict causes a new report or claim about every 500 ms.
      */
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
@@ -86,9 +86,9 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records that this node currently has neighbors. If it first had neighbors more than 10.5
-     * seconds ago and no older process is claiming its name or ID, the node counts as accepted by
-     * the cluster. A name conflict does not stop an accepted node.
+     * Records that this node currently has neighbors. The node counts as accepted by the cluster
+     * 10.5 seconds after it first had neighbors, unless an older process is claiming its name or
+     * ID. A name conflict does not stop an accepted node.
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {
@@ -149,8 +149,8 @@ final class NameConflictResolver {
 
     /**
      * Returns whether startup may continue. Returns false while an older process keeps claiming
-     * this node's name or ID. Also returns false while other members keep reporting such a
-     * conflict, but reports delay startup for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
+     * this node's name or ID. Also returns false, for at most {@link #CONFLICT_TIMEOUT_MILLIS},
+     * while other members keep reporting such a conflict.
      *
      * @param expectsOthers whether other members may exist. If true, startup also waits up to one
      *     second to receive their member records.

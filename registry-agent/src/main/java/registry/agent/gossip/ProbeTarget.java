@@ -26,14 +26,17 @@ final class ProbeTarget {
 
     /**
      * The arrival time of the last message from the process. Before the first message, this is the
-     * time when monitoring began. {@link FailureDetector#suspect} may move that time back to
-     * shorten the failure timeout.
+     * time when monitoring began. {@link FailureDetector#suspect} may set that initial value to an
+     * earlier time, so that the process is declared failed sooner.
      */
     long aliveAt;
 
     boolean wasHeard;
 
-    /** The arrival time of the last UDP heartbeat. */
+    /**
+     * The arrival time of the last UDP heartbeat, or the time when monitoring started if none has
+     * arrived.
+     */
     long heartbeatAt;
 
     /** The time when the process first responded to a ping while its heartbeats were overdue. */

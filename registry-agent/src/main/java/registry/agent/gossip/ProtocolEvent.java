@@ -17,7 +17,7 @@ sealed interface ProtocolEvent {
     /** A join attempt, with the addresses at which members may be found. */
     record Seeds(Collection<Seed> seeds) implements ProtocolEvent {}
 
-    /** The completion of the agent's startup, which makes this node visible to other members. */
+    /** An event that reports that the agent has started. Other members can then see this node. */
     record Started() implements ProtocolEvent {}
 
     record Packet(Datagram datagram, InetSocketAddress from) implements ProtocolEvent {}

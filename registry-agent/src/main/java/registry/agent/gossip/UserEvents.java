@@ -13,7 +13,7 @@ import java.util.function.Predicate;
  * class is thread-safe. Listeners are called without holding its lock.
  */
 public final class UserEvents {
-    /** The buffer size, which matches Consul's. */
+    /** The maximum number of events that are kept, as in Consul. */
     static final int MAX_EVENTS = 256;
 
     @GuardedBy("this")

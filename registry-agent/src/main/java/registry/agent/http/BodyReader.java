@@ -78,8 +78,9 @@ final class BodyReader {
     }
 
     /**
-     * Drains the body of a request that was rejected based on its headers. Otherwise a client that
-     * sends the body separately would see a closed connection instead of the response.
+     * Drains the body of a request that was rejected based on its headers. If the body were left
+     * unread, a client that sends it after the headers would see a closed connection instead of the
+     * response.
      *
      * @return whether the connection can be kept open
      */

@@ -13,17 +13,18 @@ import org.eclipse.jetty.util.BufferUtil;
 import org.eclipse.jetty.util.Callback;
 
 /**
- * A detector for client disconnects during a blocking HTTP/1 request.
+ * A detector for client disconnects during a blocking request.
  *
- * <p>Jetty does not read from a connection while a request is being handled, so it would not notice
- * a FIN or RST until it writes the response. This class watches the socket for input during that
- * time. Any bytes that arrive belong to the next pipelined request and are passed to the
- * connection's buffer.
+ * <p>Jetty does not read from an HTTP/1 connection while a request is being handled, so it would
+ * not notice a FIN or RST until it writes the response. This class watches the socket for input
+ * during that time. Any bytes that arrive belong to the next pipelined request and are passed to
+ * the connection's buffer.
  */
 final class DisconnectWatch implements Callback {
     /**
      * The exception with which {@code stop} cancels the pending read callback. Jetty cancels a
-     * callback by failing it, so this instance distinguishes a cancellation from a real disconnect.
+     * callback by failing it, so the callback checks for this exception to distinguish a
+     * cancellation from a real disconnect.
      */
     private static final Throwable RESPONSE_COMPLETED =
             new Throwable("response completed", null, false, false) {
@@ -94,8 +95,8 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Stops watching the socket, so that Jetty can register its own read callback. Called just
-     * before the connection reads its next request.
+     * Stops watching the socket, so that Jetty can register its own read callback. This method is
+     * called when the response completes, before the connection reads its next request.
      */
     synchronized void stop() {
         if (done) {

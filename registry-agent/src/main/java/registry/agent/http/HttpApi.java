@@ -107,7 +107,8 @@ public final class HttpApi implements AutoCloseable {
         threads.setName("http");
         threads.setReservedThreads(0);
         threads.setVirtualThreadsExecutor(virtualThreads);
-        // Evict all idle threads a minute after a burst, instead of one thread per minute.
+        // After a burst of requests, stop all threads that have been idle for a minute. By default,
+        // Jetty stops only one idle thread per minute.
         threads.setMaxEvictCount(Integer.MAX_VALUE);
         var jetty = new Server(threads);
         jetty.setErrorHandler(HttpApi::writeError);
@@ -186,7 +187,8 @@ public final class HttpApi implements AutoCloseable {
         int status = response.getStatus();
         if (status == HttpStatus.HTTP_VERSION_NOT_SUPPORTED_505
                 || status == HttpStatus.NOT_IMPLEMENTED_501) {
-            // Report a client error instead of a server error.
+            // The request uses an HTTP version or feature that Jetty does not support. Report this
+            // as a client error instead of a server error.
             status = HttpStatus.BAD_REQUEST_400;
             response.setStatus(status);
         }

@@ -81,7 +81,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
     /**
      * Handles a request and blocks until the response is written.
      *
-     * @param call invokes the route's handler
+     * @param call the function that invokes the route's handler
      */
     void serve(
             Request request,

@@ -23,8 +23,8 @@ import registry.rpc.ApiResponse;
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
     /**
-     * The idle timeout of an excess connection. It gives the client time to send a request and
-     * receive the 429 response.
+     * The idle timeout of a connection that exceeds the client's limit. The timeout gives the
+     * client time to send a request and receive the 429 response.
      */
     private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 

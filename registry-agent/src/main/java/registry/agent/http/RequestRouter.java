@@ -153,9 +153,9 @@ final class RequestRouter {
     }
 
     /**
-     * Returns whether the path may end with a service or check ID. Such paths are exempt from
-     * normalization and from the filter for unprintable characters. Clients must be able to
-     * deregister a service or check whatever characters its ID contains.
+     * Returns whether the path belongs to the agent's service or check endpoints. These paths are
+     * exempt from normalization and from the filter for unprintable characters. The exemption lets
+     * clients deregister a service or check regardless of the characters in its ID.
      */
     private static boolean isRegistrationPath(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");

@@ -45,7 +45,7 @@ import registry.server.health.HealthEndpoint;
  *       acknowledged. Then push every group that exists locally or in the catalog, which also
  *       deregisters entries that the agent does not know. A full sync runs at startup and then
  *       every four minutes plus up to one minute of jitter. While the node is missing from the
- *       catalog, it runs every second.
+ *       catalog, a full sync runs every second.
  *   <li><b>Watch.</b> Start blocking queries on the node's services and checks. If either query
  *       returns, schedule a full sync after a debounce delay, so that external changes to the
  *       catalog are reverted within seconds.
@@ -106,8 +106,8 @@ final class CatalogSync implements AutoCloseable {
     private static final int MAX_PUSH_ROUNDS = 4;
 
     /**
-     * The batch size for checks. A node can have any number of checks, but the request size is
-     * limited.
+     * The maximum number of checks in one registration request. A node can have any number of
+     * checks, but the request size is limited.
      */
     private static final int MAX_CHECKS_PER_REQUEST = 256;
 
@@ -305,9 +305,9 @@ final class CatalogSync implements AutoCloseable {
 
     /**
      * Starts a full sync by reading the catalog, and returns the groups to push. A group is a
-     * service with its checks, or the node-level checks. The read fails if this node's catalog
-     * entries exceed the response size limit. In that case, this method returns all known groups,
-     * so that local changes are still pushed.
+     * service with its checks, or the node-level checks. If this node's catalog entries are too
+     * large to read in one response, this method returns all known groups, so that local changes
+     * are still pushed.
      */
     private Collection<String> beginFullSync() throws InterruptedException {
         try {
@@ -324,7 +324,8 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Reads this node's catalog entries, schedules the next full sync, and restarts the watches.
+     * Reads this node's catalog entries and schedules the next full sync. Stops the previous
+     * watches, and starts new ones if the node is in the catalog.
      *
      * @return all groups that exist locally or in the catalog, or were previously acknowledged
      */

@@ -6,8 +6,8 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.config.ServiceDefinition;
 
 /**
- * The default IDs and names for checks whose definitions omit them. The defaults match Consul
- * 1.9.8.
+ * Helpers that assign check IDs and names. A definition that omits them gets the same defaults as
+ * in Consul 1.9.8.
  */
 final class CheckIds {
     private CheckIds() {}
@@ -34,8 +34,8 @@ final class CheckIds {
     }
 
     /**
-     * Returns a copy of a standalone check that has both an ID and a name. If one of them is
-     * missing, it is set to the other.
+     * Returns a copy of a standalone check with its ID and name filled in. A missing ID defaults to
+     * the name, and a missing name defaults to the ID.
      */
     static CheckDefinition withDefaults(CheckDefinition check) {
         String id = check.id().isEmpty() ? check.name() : check.id();
@@ -45,7 +45,8 @@ final class CheckIds {
 
     /**
      * Returns the ID to use for a check whose original ID is already used by another service or by
-     * the node. The result is {@code ID@SERVICE}, or {@code ID@node} for a node-level check.
+     * the node. The result is {@code CHECK_ID@SERVICE_ID}, or {@code CHECK_ID@node} for a
+     * node-level check.
      */
     static String qualifiedId(CheckDefinition check) {
         return check.id() + ownerSuffix(check);

@@ -38,7 +38,7 @@ final class CriticalServiceReaper {
     }
 
     /**
-     * Deregisters each service that has a check that has been critical for longer than the check's
+     * Deregisters a service if one of its checks has been critical for longer than the check's
      * {@code deregister_critical_service_after} setting. A positive value below one minute is
      * treated as one minute.
      */

@@ -221,8 +221,8 @@ public final class LocalState implements AutoCloseable {
      *
      * @param replaceExistingChecks whether to remove the service's checks that the definition does
      *     not list
-     * @throws ApiException REFUSED if the service has a script check that is not allowed, or the
-     *     heap is nearly full; BAD_REQUEST if a limit is exceeded
+     * @throws ApiException REFUSED if a tagged address is invalid, a script check is not allowed,
+     *     or the heap is nearly full; BAD_REQUEST if a limit is exceeded
      */
     public void addService(ServiceDefinition definition, boolean replaceExistingChecks) {
         awaitLoaded();
@@ -325,9 +325,9 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Removes a check. If several services define a check with this ID, only one of those checks is
-     * removed. A check that kept the ID is chosen before one that was renamed to {@code
-     * ID@SERVICE}. Returns false if the check does not exist.
+     * Removes a check. Returns false if the check does not exist. If several services define a
+     * check with this ID, only one check is removed. It is the check that has exactly this ID or,
+     * if there is none, the first one that was renamed to {@code ID@SERVICE}.
      */
     public boolean removeCheck(String checkId) {
         awaitLoaded();
@@ -367,9 +367,8 @@ public final class LocalState implements AutoCloseable {
     /**
      * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit.
      *
-     * <p>If the status has changed and a leader is known, this method blocks until it has attempted
-     * to push the change to the catalog. If the status or the output has changed, it also waits up
-     * to 500 ms for the database write.
+     * <p>If the status or the output has changed, this method blocks. It first attempts a sync to
+     * the catalog if a leader is known, and then waits up to 500 ms for the database write.
      *
      * @param status {@code passing}, {@code warning} or {@code critical}
      * @throws ApiException REFUSED if there is no TTL check with this ID

@@ -40,7 +40,7 @@ import registry.server.storage.RowBackups;
  *   <li>{@code s/ID}: a service definition
  *   <li>{@code c/ID}: a check definition
  *   <li>{@code r/ID}: the last result of a check
- *   <li>{@code w/ID}: the last result passed to a watch handler
+ *   <li>{@code w/ID}: a digest of a watch's last handled result, or its handled event IDs
  *   <li>{@code l}: a marker that the check results were lost
  * </ul>
  *

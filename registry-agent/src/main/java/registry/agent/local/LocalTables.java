@@ -408,8 +408,9 @@ final class LocalTables {
     }
 
     /**
-     * Returns the ACL token for registering a group, which is a service with its checks or the
-     * node-level checks. An empty string means that the agent's token is used.
+     * Returns the ACL token that is used to register a group in the catalog. A group is either one
+     * service with its checks, or all node-level checks. An empty string means that the agent's
+     * token is used.
      */
     synchronized String token(String group) {
         LocalService service = services.get(group);

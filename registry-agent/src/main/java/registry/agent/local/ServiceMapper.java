@@ -43,8 +43,8 @@ final class ServiceMapper {
     }
 
     /**
-     * Returns the tagged addresses of a service. If its address is an IP address, adds it as the
-     * default LAN and WAN address for that IP version, as Consul 1.9.8 does.
+     * Returns the tagged addresses of a service. If the service's address is an IP address, it is
+     * also the default LAN and WAN address for that IP version, as in Consul 1.9.8.
      */
     private static SortedMap<String, ServiceAddress> taggedAddresses(ServiceDefinition service) {
         SortedMap<String, ServiceAddress> all = new TreeMap<>(service.taggedAddresses());

@@ -100,7 +100,8 @@ final class WriteBehindBuffer {
      *
      * <p>The timeout starts when the batch is created, not when this method is called. While the
      * disk hangs, new rows keep joining the same batch. Once that batch is older than {@code
-     * maxAge}, calls to this method no longer block. They block again after the disk has recovered.
+     * maxAge}, calls to this method no longer block. Calls block again after the disk has
+     * recovered.
      */
     void flushUnlessStalled(Duration maxAge) {
         Batch batch = newest();

@@ -141,7 +141,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * outputs are not affected.
      *
      * @param level a level name as in {@link Log}; may be more verbose than the configured level
-     * @param lines the consumer, which is called on the logging thread and must not block or log
+     * @param lines the consumer, which runs on the thread that logs the line. It must not block or
+     *     log.
      */
     public static Closeable tap(String level, boolean json, Consumer<String> lines) {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
@@ -313,7 +314,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
 
     /**
      * The layout for the console and the log file. It omits events below the configured level. Such
-     * events occur while a log stream opened with {@code tap} requests a more verbose level.
+     * events are logged while a log stream (see {@code tap}) uses a more verbose level.
      */
     private static final class LineLayout extends LayoutBase<ILoggingEvent> {
         private final boolean json;

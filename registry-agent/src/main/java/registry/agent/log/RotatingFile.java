@@ -73,8 +73,8 @@ final class RotatingFile extends OutputStream {
     }
 
     /**
-     * Requests that the file be reopened before the next write, for use after another process has
-     * renamed it.
+     * Requests that the file be reopened before the next write. Call this method after another
+     * process, such as logrotate, has renamed the file.
      */
     void requestReopen() {
         reopenRequested = true;

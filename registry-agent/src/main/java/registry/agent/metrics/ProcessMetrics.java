@@ -15,7 +15,7 @@ import registry.common.os.HeapMonitor;
 
 /**
  * Gauges for the memory, garbage collection and threads of this process. A gauge uses Consul's
- * metric name if Consul has an equivalent, and the prefix {@code jvm} otherwise.
+ * metric name if Consul has an equivalent.
  */
 public final class ProcessMetrics implements Metrics.Gauges {
     private static final SortedMap<String, String> NO_LABELS = Collections.emptySortedMap();

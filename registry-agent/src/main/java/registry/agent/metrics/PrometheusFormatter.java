@@ -69,7 +69,10 @@ final class PrometheusFormatter {
                 : Double.toString(value);
     }
 
-    /** Replaces characters that Prometheus does not allow in names with underscores. */
+    /**
+     * Returns a valid Prometheus name. Invalid characters are replaced with underscores, and a name
+     * that starts with a digit is prefixed with an underscore.
+     */
     private static String sanitize(String name) {
         String sanitized = name.replaceAll("[^a-zA-Z0-9_:]", "_");
         return Character.isDigit(sanitized.isEmpty() ? '_' : sanitized.charAt(0))

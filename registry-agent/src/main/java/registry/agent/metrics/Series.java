@@ -181,7 +181,8 @@ public final class Series {
 
     /**
      * Returns a representative sample of at most {@code maxCount} values from the last ten seconds.
-     * The values are picked at evenly spaced positions in sorted order.
+     * The values are picked at evenly spaced positions in sorted order. The sample is empty if this
+     * series does not keep quantiles.
      */
     double[] sample(int maxCount) {
         long[] sorted = sortedValues();

@@ -14,9 +14,9 @@ public final class HeapTrimmer {
     private static final long MB = 1 << 20;
 
     /**
-     * The fixed part of the heap growth that is tolerated while the agent is busy. A heap of up to
-     * {@link #LARGE_HEAP_BYTES} may grow by this amount plus half of the size that it had after the
-     * last collection.
+     * The fixed part of the heap growth that is tolerated while the agent is busy. The total
+     * allowance is this amount plus half of {@link #baselineBytes}. It applies to a baseline of up
+     * to {@link #LARGE_HEAP_BYTES}.
      *
      * <p>The value is large enough that roughly the first 1,000 writes after startup do not trigger
      * a collection. At that stage, one collection would cost as much CPU time as 30 writes.
@@ -32,8 +32,8 @@ public final class HeapTrimmer {
 
     /**
      * The number of consecutive calls to {@code check} without heap growth after which the agent is
-     * considered idle. While the agent is idle, {@link #check} allows less heap growth before it
-     * runs a collection.
+     * considered idle. If the agent is idle and its heap is at most {@link #LARGE_HEAP_BYTES},
+     * {@link #check} allows less heap growth before it runs a collection.
      */
     private static final int IDLE_CHECKS = 10;
 
@@ -83,8 +83,8 @@ public final class HeapTrimmer {
     /**
      * Runs a collection if the heap has grown by more than the allowed amount since the last
      * collection. The allowance is much smaller while the agent is idle. If the heap was larger
-     * than {@link #LARGE_HEAP_BYTES} after the last collection, it may double even while the agent
-     * is idle.
+     * than {@link #LARGE_HEAP_BYTES} after the last collection, the heap is allowed to double,
+     * whether or not the agent is idle.
      */
     void check() {
         long currentBytes = heap.getAsLong();

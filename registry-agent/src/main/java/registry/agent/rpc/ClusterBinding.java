@@ -79,7 +79,7 @@ public final class ClusterBinding implements AutoCloseable {
 
     /**
      * The state that was most recently read from the file or queued to be written to it. After
-     * construction, only the background thread accesses this field.
+     * construction, only the {@code cluster-binding} thread accesses this field.
      */
     private Stored stored;
 
@@ -129,7 +129,10 @@ public final class ClusterBinding implements AutoCloseable {
         return selection.clusterId();
     }
 
-    /** Returns the transport that connects only to this cluster. It is closed with this binding. */
+    /**
+     * Returns the transport, which connects only to the selected cluster. Closing this binding also
+     * closes the transport.
+     */
     Transport transport() {
         return transport;
     }
@@ -242,7 +245,10 @@ public final class ClusterBinding implements AutoCloseable {
         }
     }
 
-    /** Updates the selection. Returns true if no further polling is needed until gossip changes. */
+    /**
+     * Updates which cluster this agent has selected. Returns true if the servers need not be polled
+     * again until the gossip membership changes.
+     */
     private boolean update() {
         List<MembershipView.Peer> all = members.all();
         selector.update(all, members.joinTargets(), monitor.responses(), System.nanoTime());

@@ -50,8 +50,9 @@ final class ClusterSelector {
     /**
      * The state that survives a restart.
      *
-     * @param clusterId empty until the agent has selected a cluster
-     * @param rejected the clusters that are never adopted automatically, oldest first
+     * @param clusterId the ID of the selected cluster, or empty until the agent has selected one
+     * @param rejected the IDs of the clusters to which the agent does not switch automatically, in
+     *     the order in which they were rejected
      */
     record Selection(String clusterId, List<String> rejected) {
         static final Selection NONE = new Selection("", List.of());
@@ -212,10 +213,9 @@ final class ClusterSelector {
     }
 
     /**
-     * Selects the cluster for an agent that has none yet. Selects the cluster to which the largest
-     * number of join addresses belong. If several clusters tie, the one with the most servers wins.
-     * If no join address belongs to a cluster, a cluster is selected only if it is the only one
-     * visible.
+     * Selects a cluster for an agent that has none yet. The cluster with the most join addresses
+     * wins. If several clusters tie, the one with the most servers wins. If no join address belongs
+     * to a cluster, a cluster is selected only if no other cluster is visible.
      *
      * <p>Returns an empty result if these rules do not yield exactly one cluster, or if none of
      * that cluster's servers responds.

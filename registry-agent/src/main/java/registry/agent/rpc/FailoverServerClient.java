@@ -81,8 +81,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
 
     /**
      * Returns the local datacenter, followed by up to 63 remote ones in order of round-trip time.
-     * The {@code code} of a remote datacenter is based on the alphabetical order of the names. The
-     * codes therefore stay the same when round-trip times change.
+     * Each remote {@link Target#code} is derived from the datacenter's position in alphabetical
+     * order, so the code does not change when round-trip times do.
      */
     private List<Target> targets() {
         List<String> names = serverClient.datacenters();
@@ -116,8 +116,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
      *
      * @param elsewhere a blocking query for each datacenter that was queried and had no passing
      *     instance. Each query returns when the instances in its datacenter change.
-     * @param lost the error if a datacenter could not be queried or may not have been discovered
-     *     yet. It is always null if a passing instance was found.
+     * @param lost the reason why the search was incomplete: a datacenter could not be queried, or
+     *     discovery has not finished. Null if the search was complete or found a passing instance.
      */
     private record Selection(
             Target target, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}

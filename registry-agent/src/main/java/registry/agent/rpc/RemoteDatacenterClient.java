@@ -95,9 +95,9 @@ final class RemoteDatacenterClient extends RpcClient {
                 && !serverListChecked
                 && System.nanoTime() - startNanos > WanDirectory.DISCOVERY_TIMEOUT_NANOS) {
             serverListChecked = true;
-            // Warn if some of the datacenter's servers are not listed. A configuration written for
-            // Consul often lists only one server, because Consul discovers the others through WAN
-            // gossip.
+            // Warn if some of the datacenter's servers have not been discovered. A configuration
+            // written for Consul often lists only one server in retry_join_wan, because Consul
+            // discovers the others through WAN gossip.
             if (servers().size() < peers().size()) {
                 LOG.warn(
                         "some servers of a remote datacenter have not been "

@@ -107,7 +107,8 @@ public class RpcClient extends RetryingServerClient {
         private volatile boolean unresponsive;
 
         /**
-         * The time of the last failed probe. The next probe is sent {@link #backoffMillis} later.
+         * The time of the last failed probe. The next probe waits at least {@link #backoffMillis}
+         * from then.
          */
         private volatile long lastFailedProbeNanos;
 
@@ -133,8 +134,8 @@ public class RpcClient extends RetryingServerClient {
         }
 
         /**
-         * Records a round-trip time. Load on either host can only inflate a measurement, so the
-         * estimate drops immediately but grows by at most 25% per sample.
+         * Records a round-trip time. Load on either host can only inflate a measurement, so a lower
+         * sample replaces the estimate, and a higher one raises it by at most 25%.
          */
         void recordRoundTrip(long nanos) {
             long before = roundTripNanos;
@@ -143,7 +144,7 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Creates a client that always uses the servers of the same cluster.
+     * Creates a client that finds its servers through gossip, without a {@link ClusterBinding}.
      *
      * @param transport the transport for connections to the servers; the caller must close it
      */
@@ -151,7 +152,7 @@ public class RpcClient extends RetryingServerClient {
         this(members, transport, nodeId, null);
     }
 
-    /** Creates a client that uses the servers of the cluster that the binding selects. */
+    /** Creates a client for the servers of the cluster that {@code binding} selects. */
     public RpcClient(MembershipView members, ClusterBinding binding, String nodeId) {
         this(members, binding.transport(), nodeId, binding);
         binding.onChange(() -> candidates.values().forEach(server -> server.remote.dialNow()));

@@ -140,7 +140,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         int port = config.ports().server();
         try {
             HostPort hostPort = HostPort.parse(name, port);
-            // Consul configurations list the WAN gossip port. Use the server RPC port instead.
+            // An address from a Consul configuration may have the WAN gossip port. In that case,
+            // use the server RPC port instead.
             boolean isGossipPort = hostPort.port() == config.ports().serfWan();
             for (InetAddress ip : InetAddress.getAllByName(hostPort.host())) {
                 resolved.add(
@@ -213,8 +214,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = clients.get(datacenter);
         if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
-            // Use an error kind that the RPC client does not retry. A retry would not call this
-            // method again, so it would fail even after the datacenter has been discovered.
+            // Use an error kind that the RPC client does not retry. A retry would not repeat this
+            // lookup, so the request would keep failing even after the datacenter was discovered.
             ApiException missing = discoveryError();
             throw missing == null
                     ? ApiException.noPathToDatacenter()

@@ -24,9 +24,7 @@ public final class AgentTokens {
     private static final String TOKENS_FILE = "acl-tokens.json";
     private static final String NODE_SECRET_FILE = "acl-node-secret";
 
-    /**
-     * The name of the marker file that records that the servers were last seen with ACLs enabled.
-     */
+    /** The name of a marker file. It exists if the servers last reported that ACLs are enabled. */
     private static final String ACL_MARKER_FILE = "acl-enabled";
 
     private final Path file;

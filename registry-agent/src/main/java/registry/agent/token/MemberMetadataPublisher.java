@@ -62,8 +62,8 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     /**
-     * Adds the given key-value pairs to this agent's facts, replacing the values of existing keys,
-     * and publishes all facts through gossip.
+     * Adds the given key-value pairs to this agent's gossip metadata, replacing the values of
+     * existing keys. Then publishes all of the metadata.
      */
     public synchronized void announce(Map<String, String> facts) {
         agentFacts.putAll(facts);
@@ -71,9 +71,9 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     /**
-     * Replaces all facts whose keys start with {@code prefix}, and publishes the result. Only the
-     * first four entries of {@code facts} are used. Their keys and values are truncated to 200
-     * characters, and the prefix is prepended to each key.
+     * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix},
+     * and publishes the result. Only the first four entries of {@code facts} are used. Their keys
+     * and values are truncated to 200 characters, and the prefix is prepended to each key.
      */
     public synchronized void announce(String prefix, Map<String, String> facts) {
         agentFacts.keySet().removeIf(fact -> fact.startsWith(prefix));

@@ -59,7 +59,7 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             }
             return true;
         } finally {
-            // Kill the command if this thread was interrupted before it exited.
+            // The command is still running if this thread was interrupted, so kill it.
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
         }

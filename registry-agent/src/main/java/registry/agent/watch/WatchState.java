@@ -42,8 +42,8 @@ final class WatchState {
     private final Set<String> eventIds = new LinkedHashSet<>();
 
     /**
-     * The digest of the last handled result. For an event watch, the IDs of the seen events,
-     * separated by spaces. Empty until the first result has been handled.
+     * The digest of the last handled result, or an empty string if there is none. For an event
+     * watch, this field instead holds the IDs of the seen events, separated by spaces.
      */
     private String digest;
 

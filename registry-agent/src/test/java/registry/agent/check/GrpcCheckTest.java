@@ -220,8 +220,8 @@ class GrpcCheckTest {
     }
 
     /**
-     * Starts a thread that accepts one connection, reads through the first DATA or PING frame, and
-     * responds with the given bytes.
+     * Starts a thread that accepts one connection, reads up to the end of the first DATA or PING
+     * frame, and responds with the given bytes.
      */
     private void serve(String responseHex) {
         Thread.ofVirtual()

@@ -207,7 +207,7 @@ class DnsQueryHandlerTest {
                 .isEmpty();
     }
 
-    /** Without the RA flag, dnsmasq does not cache the response. */
+    /** Without the RA (recursion available) flag, dnsmasq does not cache the response. */
     @Test
     void setsRaFlagOnCompleteAnswersWithTtl() throws IOException {
         catalog.node("n1", "10.0.0.1", Map.of())
@@ -312,7 +312,7 @@ class DnsQueryHandlerTest {
         "169.254.1.1, true",
         "fe80::1, true",
         "fd00::1, true",
-        // The host queries itself through its public address.
+        // The next address is the host's own public address, which also counts as private.
         "9.9.9.9, true",
         "8.8.8.8, false",
         "100.128.0.1, false",

@@ -98,7 +98,7 @@ class RetryJoinTest {
                 .as("a join address accepts any node")
                 .containsExactly(Seed.joinAddress(address("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
-        // If the clock has moved backward, the stored incarnation takes precedence.
+        // If the clock is behind the stored incarnation, the node increments the stored value.
         Files.writeString(
                 directory.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
         RetryJoin third = seeds();

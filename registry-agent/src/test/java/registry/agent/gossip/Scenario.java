@@ -41,7 +41,7 @@ import registry.rpc.membership.MembershipView.State;
  * </ul>
  *
  * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach
- * it.
+ * it. The check tolerates a few unavoidable cases, such as packet loss that drops every probe.
  */
 record Scenario(String text) {
     /** The violations that were found, and the trace of all events if tracing was enabled. */

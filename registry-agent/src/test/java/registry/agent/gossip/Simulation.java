@@ -45,8 +45,8 @@ final class Simulation {
     private static final int MAX_SEEDS = 10;
 
     /**
-     * How long contact with a node counts as recent. After receiving a message over a working link,
-     * a node must not mark the sender as failed for this long.
+     * How long contact with a node counts as recent. A node must not mark a sender as failed within
+     * this time of receiving its message over a working link.
      */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
@@ -54,8 +54,9 @@ final class Simulation {
     private static final long REFUTATION_DELAY_MILLIS = 1_000;
 
     /**
-     * The minimum number of probes that excuses a false failure during packet loss. A node may mark
-     * a running member as failed if it sent that many probes in the last two seconds.
+     * The number of probes after which the simulation tolerates a false failure during packet loss.
+     * A node may mark a running member as failed if it has sent that member at least this many
+     * probes in the last two seconds.
      */
     private static final int MIN_UNANSWERED_PROBES = 5;
 

@@ -27,7 +27,9 @@ import registry.api.ApiException;
 import registry.rpc.RouteFlag;
 import registry.server.config.AclConfig;
 
-/** Tests that in-memory reads never block. A server runs them on a Jetty selector thread. */
+/**
+ * Tests that in-memory reads never block, because a server runs them on a Jetty selector thread.
+ */
 class ImmediateRoutesTest {
     private static final List<String> BLOCKING_EVENTS =
             List.of(

@@ -569,7 +569,8 @@ class RoutePermissionsTest {
                 """
                 {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
                 """);
-        // Register the target service last, so that its alias checks are created before it exists.
+        // Register the target service last, so that the alias checks that refer to it are created
+        // before it exists.
         sendAsRoot(
                 "PUT",
                 "/v1/agent/service/register",

@@ -74,7 +74,7 @@ class StreamedResponseTest {
         }
     }
 
-    /** Without streaming, a few clients that read a large tree could exhaust the heap. */
+    /** Without streaming, a few clients that read a large KV tree could exhaust the heap. */
     @Test
     void streamsTransactionResponse() throws IOException {
         api.servers.content =

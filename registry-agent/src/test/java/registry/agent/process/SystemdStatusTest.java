@@ -57,7 +57,7 @@ class SystemdStatusTest {
                 .isEqualTo("2 servers, 2 services");
     }
 
-    /** A listener that never accepts connections simulates a hung agent. */
+    /** Simulates a hung agent with a listener that does not accept connections. */
     @Test
     void apiIsUnresponsiveWhenRequestTimesOut() throws Exception {
         try (var stuck = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {

@@ -140,8 +140,8 @@ class WatchLoopTest {
                         "/v1/event/list?name=deploy&wait=300s&index=18446744073709551613",
                         "/v1/event/list?name=deploy&wait=300s&index=18446744073709551614");
         stopWatch();
-        // An agent loses its events when it restarts, and may receive some again from other
-        // members.
+        // An agent loses its events when it restarts. Other members may then send it some of the
+        // same events again.
         agent.set(1, 200, "[]");
         run(watch);
         await().until(() -> agent.requests().size() == 5);
@@ -188,8 +188,8 @@ class WatchLoopTest {
         assertThat(next()).isEqualTo("5 {\"b\":[]}");
     }
 
-    // After a snapshot restore the index can go backward. The watch must reset it, or it would
-    // block on an index that is far in the future.
+    // After a snapshot restore, the index can go backward. The watch must then reset its index.
+    // Otherwise, it would block on an index that is far in the future.
     @Test
     void resetsIndexWhenItGoesBackward() throws InterruptedException {
         agent.set(900, 200, "{\"a\":[]}");

@@ -209,7 +209,7 @@ public final class CommandSpecs {
         return text.toString();
     }
 
-    /** Breaks a text into indented lines at spaces. */
+    /** Wraps text at spaces to fit {@link #LINE_WIDTH}, and indents each line. */
     private static String wrap(String text, String indent) {
         int width = LINE_WIDTH - indent.length();
         return text.replaceAll("(.{1,%d}|\\S+)(?: |$)".formatted(width), indent + "$1\n")

@@ -26,8 +26,9 @@ public final class Flags {
     /**
      * The definition of a flag.
      *
-     * @param form the placeholder for its value: empty for a boolean flag, {@code <number>}, {@code
-     *     <value>}, {@code <value>...} for a repeatable flag, or {@code <pretty|json>}
+     * @param form the placeholder for the flag's value: {@code <number>}, {@code <value>} or {@code
+     *     <pretty|json>}. A repeatable flag has {@code <value>...}, and a boolean flag has an empty
+     *     string.
      */
     private record Flag(String form, String description) {
         private boolean isBoolean() {

@@ -6,7 +6,9 @@ import java.util.stream.Collectors;
 
 /** Generates a program's command reference page in {@code docs/reference} from its help texts. */
 public record MarkdownReference(String program, CommandSpecs commands) {
-    /** Returns the page, with the given Markdown paragraph below its title. */
+    /**
+     * Returns the command reference as a Markdown page, with {@code introduction} below its title.
+     */
     public String render(String introduction) {
         Map<String, String> common = commands.commonFlags();
         var page = new StringBuilder();

@@ -361,7 +361,9 @@ public final class HclParser {
         return syntaxError(start, "found " + word + ", expected " + expected);
     }
 
-    /** Hides a long token in an error message, because it may be an unquoted key or password. */
+    /**
+     * Hides a long word in an error message, because the word may be an unquoted key or password.
+     */
     private static String redactIfLong(String word) {
         return word.length() <= 12 ? word : "…";
     }

@@ -35,7 +35,7 @@ public final class ClientQuota {
      */
     private static final int COPIES_PER_WRITE = 6;
 
-    /** Limits the number of blocking HTTP requests. */
+    /** Limits the number of concurrent HTTP reads that are blocking queries or have a filter. */
     public static final ClientQuota HTTP_READS =
             new ClientQuota(2 * EIGHTH_OF_HEAP / BLOCKING_REQUEST_BYTES, Integer.MAX_VALUE);
 
@@ -75,9 +75,9 @@ public final class ClientQuota {
      * Limits the total size, in bytes, of the large requests that this agent is forwarding to
      * servers.
      *
-     * <p>On a server, all requests from one agent share a single per-client limit of {@link
-     * #RPC_REQUESTS}. This quota keeps one HTTP client from exhausting that limit, which would
-     * block the agent's connection to the server.
+     * <p>A server applies the per-client limit of {@link #RPC_REQUESTS} to each agent as a whole.
+     * This quota keeps one HTTP client from exhausting that limit, which would block the agent's
+     * connection to the server.
      */
     public static final ClientQuota FORWARDED_REQUESTS =
             quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
@@ -95,8 +95,8 @@ public final class ClientQuota {
 
     /**
      * Limits the number of large responses that are being written on the server RPC port. Each
-     * agent may receive 16 at a time. This matches {@link #HTTP_RESPONSES}, which lets an agent
-     * write a total of 16 large responses to its own clients at a time.
+     * agent may receive 16 at a time, because an agent can pass on only 16 at a time to its own
+     * clients (see {@link #HTTP_RESPONSES}).
      */
     public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 

@@ -78,7 +78,7 @@ public final class IpAddresses {
                 Integer.parseInt(text.substring(colon + 1)));
     }
 
-    /** Removes the brackets around an IPv6 address. Other strings are returned unchanged. */
+    /** Removes the enclosing brackets, if any, from a host such as {@code [::1]}. */
     public static String withoutBrackets(String text) {
         return text.startsWith("[") && text.endsWith("]")
                 ? text.substring(1, text.length() - 1)

@@ -8,8 +8,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Measures the live data in the heap. The value is exact only after a full collection, because
- * objects that are promoted to the old generation later may be garbage. All sizes are in bytes.
+ * Measures the live data in the heap. The value is exact only right after a full collection. After
+ * that, the old generation may also contain garbage. All sizes are in bytes.
  */
 public final class HeapMonitor {
     /**
@@ -43,8 +43,8 @@ public final class HeapMonitor {
     /**
      * Creates a monitor.
      *
-     * @param max the maximum size of the old generation
-     * @param used supplies the usage of the whole heap; must be cheap to call
+     * @param max the maximum size of the old generation, in bytes
+     * @param used supplies the usage of the whole heap, in bytes; must be cheap to call
      */
     public HeapMonitor(
             long max,
@@ -97,8 +97,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns whether the live data exceeds {@code limit}. If the last measurement is outdated,
-     * this method may run a full garbage collection.
+     * Returns whether the live data on the heap exceeds {@code limit} bytes. If the last
+     * measurement is outdated, this method may run a full garbage collection.
      */
     public boolean checkExceeds(long limit) {
         return used.getAsLong() > limit && measure(limit);

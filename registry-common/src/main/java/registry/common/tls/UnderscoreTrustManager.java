@@ -12,8 +12,8 @@ import javax.net.ssl.X509ExtendedTrustManager;
 /**
  * A trust manager that can verify servers whose host name contains an underscore. The JDK rejects
  * such names regardless of the certificate, whereas Go accepts them. For {@code SSLSocket}
- * connections, this class matches such a name against the certificate itself. All other
- * verification, including chain validation, is delegated to the JDK.
+ * connections, this class does its own matching of such a name against the certificate's DNS names.
+ * All other verification, including chain validation, is delegated to the JDK.
  */
 final class UnderscoreTrustManager extends X509ExtendedTrustManager {
     /** The type of a dNSName among the subject alternative names (RFC 5280, section 4.2.1.6). */

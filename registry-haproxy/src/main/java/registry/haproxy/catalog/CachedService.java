@@ -46,8 +46,8 @@ final class CachedService {
     /**
      * How long the last instances of a service are still served after they are deregistered.
      *
-     * <p>The last instances are those that were seen within the same duration before the service
-     * became empty. The final response alone is not enough, because a mass deregistration usually
+     * <p>The last instances are all those that were seen up to this long before the service became
+     * empty. The last non-empty response alone is not enough, because a mass deregistration usually
      * spans several responses.
      */
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
@@ -63,8 +63,8 @@ final class CachedService {
     private static final long DATA_LOST_INDEX = -1;
 
     /**
-     * A fingerprint of the health query and the service settings that produced these instances. If
-     * the current configuration has a different fingerprint, this entry does not apply to it.
+     * A fingerprint of the health query and the service settings that produced these instances.
+     * This entry is not used for a service whose current configuration has a different fingerprint.
      */
     final String query;
 
@@ -179,7 +179,10 @@ final class CachedService {
         return service == null ? query : service.service();
     }
 
-    /** Returns whether the last instances were deregistered and the grace period has passed. */
+    /**
+     * Returns whether all instances of the service have been deregistered for longer than {@link
+     * #DEREGISTRATION_GRACE_PERIOD}.
+     */
     private boolean isDeregistered(Instant now) {
         return deregisteredSince != null
                 && deregisteredSince.plus(DEREGISTRATION_GRACE_PERIOD).isBefore(now);
@@ -202,7 +205,7 @@ final class CachedService {
     }
 
     /**
-     * Returns the last known instances. Unlike {@link #instances}, this method still returns an
+     * Returns the last known instances. Unlike {@link #instances}, this method may still return an
      * instance after the drain time, the {@code on_empty} time or the deregistration grace period
      * has passed.
      */

@@ -93,8 +93,9 @@ public final class DesiredState {
 
     /**
      * Applies a health response, and returns the keys of the services whose instances have changed.
-     * The response is ignored if the calling thread is interrupted. An interrupt means that the
-     * watch was stopped, and a new watch may already have applied a newer response.
+     * A service's first response always counts as a change. The response is ignored if the calling
+     * thread is interrupted. An interrupt means that the watch was stopped, and a new watch may
+     * already have applied a newer response.
      *
      * @param index the {@code X-Consul-Index} of the response, unsigned
      */

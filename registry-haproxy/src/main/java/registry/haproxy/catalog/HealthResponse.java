@@ -94,7 +94,8 @@ public record HealthResponse(
 
     /**
      * Classifies the entries of a health response. An instance can be served, failing its checks,
-     * excluded by the service's {@code meta} selector, or skipped as unusable.
+     * excluded by the service's {@code meta} selector, or skipped as unusable. The standbys of a
+     * {@code single_writer} service are ignored.
      *
      * @param resolved the IP address of each host name that has been resolved
      */
@@ -125,8 +126,8 @@ public record HealthResponse(
                     }
                 }
             } catch (IllegalArgumentException e) {
-                // An unusable instance is reported as skipped only if it matches the service's
-                // meta selector. Otherwise it would not have been served anyway.
+                // Report an unusable instance as skipped only if it matches the service's meta
+                // selector. An instance that does not match would not be served anyway.
                 if (hasMeta(entry, service)) {
                     skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
                 }

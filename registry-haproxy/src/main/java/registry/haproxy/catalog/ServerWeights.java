@@ -132,7 +132,8 @@ final class ServerWeights {
     /**
      * Returns the factor by which to scale {@code values} before they are rounded to integer
      * weights. The candidates are the factors that scale {@code largest} to an integer from 128 to
-     * 256. The chosen candidate is the one whose worst relative rounding error is smallest.
+     * 256. For each candidate, this method finds the largest relative rounding error among the
+     * values. The candidate with the smallest such error is chosen.
      */
     private static double bestFactor(double largest, double[] values) {
         double best = 0;

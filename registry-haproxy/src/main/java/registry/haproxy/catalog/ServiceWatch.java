@@ -316,7 +316,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private void updateIndex(long responseIndex) throws InterruptedException {
         if (Long.compareUnsigned(responseIndex, index) < 0) {
             // The index went backward because the cluster was restored or replaced. Reset it to
-            // get a full response, and sleep in case this keeps happening.
+            // get a full response. Sleep to avoid a busy loop if the index keeps going backward.
             index = 0;
             sleepWithJitter(MIN_BACKOFF_DELAY);
         } else {

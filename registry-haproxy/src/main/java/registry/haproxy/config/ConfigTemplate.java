@@ -36,7 +36,7 @@ public record ConfigTemplate(String text) {
     private static final Pattern DEFAULTS_HEADER =
             Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
-    /** A source of the lines that replace a directive. */
+    /** A function that returns the lines that replace a template directive. */
     public interface DirectiveExpander {
         String expand(String word, @Nullable String key);
     }

@@ -46,7 +46,10 @@ final class BackgroundTask {
         }
     }
 
-    /** Returns the error of the last completed run, or null if it succeeded. */
+    /**
+     * Returns the error of the last completed run. Returns null if that run succeeded or if no run
+     * has completed yet.
+     */
     @Nullable String failure() {
         return failure;
     }

@@ -17,7 +17,8 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * HAProxy's health check for one backend. Each setting is taken from the first of these sources
  * that defines it: the service's {@code check} key, the user's own HAProxy directives, and the
- * defaults in this class.
+ * defaults in this class. As an exception, no HTTP check is added to a backend that defines its own
+ * check in the template.
  *
  * <p>The defaults tolerate a slow instance but remove a dead one quickly. An instance is marked as
  * down after five failed checks. If the instance refuses connections, this takes less than a
@@ -54,8 +55,8 @@ record CheckPolicy(
         IMMEDIATE,
         AFTER_CHECK,
         /**
-         * The server receives traffic after its check passes. The server does not wait for the
-         * check if it is the only usable server in the backend.
+         * The server receives traffic after its check passes. If the backend has no other usable
+         * server, the server does not wait for the check.
          */
         AFTER_CHECK_UNLESS_ALONE;
 
@@ -120,7 +121,8 @@ record CheckPolicy(
 
     private static String serverOptions(ServiceConfig service, String userOptions) {
         CheckConfig check = service.check();
-        // The interval is also the timeout for connecting, which includes a TLS handshake.
+        // HAProxy also uses the check interval as the connect timeout. With TLS, use a longer
+        // interval to leave time for the handshake.
         Duration interval = usesTls(service, userOptions) ? TIMEOUT : INTERVAL;
         Integer rise = check.rise();
         if (rise != null && hasOption(userOptions, "slowstart")) {

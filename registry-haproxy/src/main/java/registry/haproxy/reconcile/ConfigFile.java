@@ -36,7 +36,8 @@ import registry.haproxy.runtime.WorkerApi;
  *
  * <ul>
  *   <li>{@code .orig} is the user's file from before the controller first replaced it.
- *   <li>{@code .good} is the last file that HAProxy loaded, which is restored if a reload fails.
+ *   <li>{@code .good} is the previous file, saved before each change that requires a reload. It is
+ *       restored if the reload fails.
  *   <li>{@code .edited} is the last manually edited file that the controller overwrote.
  * </ul>
  *
@@ -74,7 +75,7 @@ public final class ConfigFile {
 
     /** Returns the contents of the file, or an empty string if it does not exist. */
     String text() throws IOException {
-        // Decode leniently, because a file that the user wrote may not be UTF-8.
+        // Decode leniently, because a file that the user wrote might not be valid UTF-8.
         return Files.exists(path)
                 ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8)
                 : "";
@@ -130,7 +131,8 @@ public final class ConfigFile {
             String text =
                     renderer.render(1, empty)
                             .replace(config.dataDir() + "/routes-", directory + "/routes-");
-            // A missing state file is a warning, which "zero-warning" turns into an error.
+            // Create an empty server state file. HAProxy warns if the file is missing, and the
+            // "zero-warning" directive turns that warning into an error.
             Path state = Files.writeString(directory.resolve("state"), ServerStates.HEADER);
             text = text.replace(renderer.stateFile(empty).toString(), state.toString());
             return new ConfigFile(config.haproxy())

@@ -457,8 +457,8 @@ public final class ConfigRenderer {
 
     /**
      * Writes a shared frontend. The frontend first tries the routes for the request's exact host,
-     * then those for the wildcard of its parent domain, and then those for any host. Within each
-     * group, the longest matching path prefix wins.
+     * then those for the matching wildcard host, such as {@code *.example.com}, and then those for
+     * any host. Within each group, the longest matching path prefix wins.
      */
     private void sharedFrontend(StringBuilder out, FrontendConfig shared) {
         String mapLookup =
@@ -508,8 +508,8 @@ public final class ConfigRenderer {
         out.append("\nfrontend ").append(name).append('\n');
         line(out, mode(mode));
         if (mode == Mode.HTTP && isAtLeast("2.4.12")) {
-            // Without this option, a reload closes idle connections, on which a request may
-            // already be in flight.
+            // Without this option, a reload closes idle keep-alive connections. A client that has
+            // just sent a request on such a connection would get an error.
             line(out, "option idle-close-on-response");
         }
     }

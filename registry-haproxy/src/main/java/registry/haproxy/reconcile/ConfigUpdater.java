@@ -31,8 +31,8 @@ final class ConfigUpdater {
      *
      * @param inputs the inputs from which {@code desired} was rendered
      * @param running the configuration that HAProxy is running, rendered with the current servers.
-     *     It is written to disk for as long as {@code desired} is rejected. Null if there is no
-     *     rejection or the running configuration is unknown.
+     *     While HAProxy rejects {@code desired}, this configuration is written to disk instead. The
+     *     value is null if there is no rejection or if the running configuration is unknown.
      */
     private record Target(
             Inputs inputs, RenderedConfig desired, @Nullable RenderedConfig running) {}

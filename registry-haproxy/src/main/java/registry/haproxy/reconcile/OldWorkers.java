@@ -128,8 +128,7 @@ final class OldWorkers {
     }
 
     /**
-     * Returns whether any instance is out of service but its connections in old workers have not
-     * been closed yet.
+     * Returns whether old workers may still have connections to an instance that is out of service.
      */
     boolean isDraining() {
         return tracked.values().stream()

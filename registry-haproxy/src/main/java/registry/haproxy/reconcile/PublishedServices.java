@@ -198,8 +198,8 @@ public final class PublishedServices implements Runnable {
 
     /**
      * Reorders the services if there are more than {@code MAX_SERVICES}, so that new services
-     * cannot displace existing ones. Services that match a publish rule but are not yet in {@code
-     * listed} are moved to the end, oldest first.
+     * cannot displace existing ones. New services are those that match a publish rule but are not
+     * yet in {@code listed}. They are moved to the end and sorted from oldest to newest.
      */
     private JsonNode oldestFirst(RegistryClient client, JsonNode services)
             throws IOException, InterruptedException {
@@ -245,6 +245,7 @@ public final class PublishedServices implements Runnable {
     /**
      * Updates the set of published services from a {@code /v1/catalog/services} response. If this
      * changes the configuration, validates the new configuration and passes it to {@code onChange}.
+     * A response that only removes services is normally ignored, to avoid a reload.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void applyServiceList(JsonNode services) {

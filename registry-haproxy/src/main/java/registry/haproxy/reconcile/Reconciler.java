@@ -78,8 +78,8 @@ import registry.haproxy.runtime.Statistics;
  * <p>A full pass runs about once a second, and less often while nothing changes. An exception does
  * not stop the loop: it is reported as a problem, and the next pass retries.
  *
- * <p>All state is confined to the thread that calls {@link #run}. Other threads may call only
- * {@link #wake} and {@link #updateConfig}.
+ * <p>All state is confined to the thread that calls {@link #run}. While that method runs,
+ * other threads may call only {@link #wake} and {@link #updateConfig}.
  */
 public final class Reconciler implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
@@ -148,8 +148,8 @@ public final class Reconciler implements Runnable {
     private long serversFingerprint;
 
     /**
-     * Whether the next full pass must run soon because slots are being freed or a writer handover
-     * is pending. Both changes take several passes.
+     * Whether the next full pass must run soon. This is true while slots are being freed or a
+     * writer handover is pending, because both take several passes.
      */
     private boolean needsPassSoon;
 
@@ -278,8 +278,8 @@ public final class Reconciler implements Runnable {
 
     private void applyNewConfig() {
         if (renderer.config() != config) {
-            // Retry a rejected HAProxy configuration only if the controller's own configuration
-            // file was reloaded. Publishing a service also changes the configuration, but must not
+            // Retry a rejected HAProxy configuration only if registry-haproxy's own configuration
+            // file was reloaded. Publishing a service also replaces the config object, but must not
             // cause a retry. Otherwise, each newly published service would make HAProxy try again
             // to bind a port that is in use.
             if (renderer.config().haproxy() != config.haproxy()) {
@@ -379,8 +379,8 @@ public final class Reconciler implements Runnable {
                     ServerStates.missedFailures(renderer, previous, readAllServers(session)),
                     problems);
         }
-        // Poll all servers between full passes too, to see the results of HAProxy's own health
-        // checks.
+        // Between full passes, periodically read the state of all servers to see the results of
+        // HAProxy's own health checks.
         boolean all = full || isNewWorker || schedule.areServersDue();
         Map<String, List<Slot>> actual =
                 all ? readAllServers(session) : readServers(dirty, session);
@@ -696,7 +696,10 @@ public final class Reconciler implements Runnable {
         }
     }
 
-    /** Forces a reload if the same error has persisted for several seconds. */
+    /**
+     * Forces a reload if the same error has persisted for several seconds. Does nothing while a new
+     * configuration is already waiting to be loaded.
+     */
     private void reloadIfPersistent(String error) {
         if (loadedVersion == desiredVersion && schedule.tryStartReload(error)) {
             forceReload(error);
@@ -726,8 +729,9 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Updates {@link #desiredVersion} if the structure of the configuration has changed. If HAProxy
-     * already runs the new structure, the loaded version is adopted, so that no reload is needed.
+     * Updates {@link #desiredVersion} if the structure of the configuration has changed. If the
+     * configuration that HAProxy has loaded already has the new structure, its version becomes the
+     * desired version. This avoids a reload.
      */
     private void updateVersion() {
         long structure = renderer.version(slotLayout.counts(renderer.config().services()));

@@ -361,8 +361,9 @@ public final class Reloader {
 
     /**
      * Returns the retry delay after a failed load. The delay doubles after each failure, up to one
-     * hour. Retries are disruptive if a port is in use. HAProxy then tries to bind that port for
-     * two seconds, and meanwhile accepts no connections on its other ports.
+     * hour. The delay is long because retries are disruptive if a port is in use. During each
+     * retry, HAProxy tries to bind that port for two seconds and accepts no connections on its
+     * other ports.
      */
     private Duration nextBackoffDelay() {
         Rejected last = rejected;

@@ -49,7 +49,7 @@ import registry.haproxy.runtime.MasterCli;
  * <p>A service is dropped immediately if it has no known instances and no service has taken over.
  *
  * <p>The list of services is stored in the data directory, so that a removal is also detected
- * across a restart. Thread-safe.
+ * across a restart. This class is thread-safe.
  */
 public final class RemovedServices implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(RemovedServices.class);
@@ -207,8 +207,8 @@ public final class RemovedServices implements Runnable {
 
     /**
      * Returns a copy of the service, marked as removed and without a frontend or routes. The copy
-     * also omits the request rules of the backend section. They are not needed, because requests
-     * reach this backend only through an old worker, which has already applied them.
+     * also omits the request rules of the backend section. Requests reach this backend only through
+     * an old worker, which has already applied those rules.
      */
     private static ServiceConfig asRemoved(ServiceConfig service, BackendSection section) {
         return StoredServices.edit(
@@ -265,8 +265,8 @@ public final class RemovedServices implements Runnable {
         long now = System.nanoTime();
         List<ServiceConfig> draining = new ArrayList<>();
         for (ServiceConfig service : removed) {
-            // Start the drain period only when haproxy.cfg marks the backend as removed. That file
-            // is not updated while the new configuration is invalid.
+            // Start the drain period only after haproxy.cfg marks the backend as removed. This can
+            // be delayed, because the file is not updated while the new configuration is invalid.
             if (text.contains(ConfigRenderer.removedComment(service))) {
                 drainingSince.putIfAbsent(service.key(), now);
             }

@@ -52,8 +52,8 @@ public final class ReportPublisher implements Runnable {
     private static final List<String> DETAILS = List.of("servers", "routes");
 
     /**
-     * The size limit for the {@link #DETAILS} of all services. It is a quarter of the default
-     * maximum size of a KV value.
+     * The maximum combined size of the {@link #DETAILS} fields of all services. It is a quarter of
+     * the default maximum size of a KV value.
      */
     private static final int MAX_DETAIL_BYTES = 128 * 1024;
 

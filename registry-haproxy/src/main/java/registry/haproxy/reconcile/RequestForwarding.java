@@ -29,8 +29,8 @@ import registry.haproxy.config.ControllerConfig.Mode;
  */
 final class RequestForwarding {
     /**
-     * The name prefix of the internal frontends. It cannot collide with a name derived from a
-     * service, because those never contain two consecutive colons.
+     * The name prefix of the internal frontends. These names cannot collide with names that are
+     * derived from services, because derived names never contain two consecutive colons.
      */
     private static final String PREFIX = "forwarded::";
 
@@ -115,10 +115,10 @@ final class RequestForwarding {
      * Modifies a template section so that its rules are not applied twice to a forwarded request.
      * Only {@code defaults} sections and sections that contain {@code @servers} are modified.
      *
-     * <p>For each kind of rule that the section uses, such as {@code http-request}, this method
-     * inserts a rule that lets forwarded requests skip the remaining rules of that kind. In a
-     * section with {@code @servers}, it also inserts an {@code @rules} directive, which expands to
-     * the result of {@link #rules}.
+     * <p>If the section uses a kind of rule from {@code SKIP_ACTIONS}, such as {@code
+     * http-request}, this method inserts a rule that lets forwarded requests skip the remaining
+     * rules of that kind. In a section with {@code @servers}, it also inserts an {@code @rules}
+     * directive, which expands to the result of {@link #rules}.
      */
     static void prepareSection(List<String> lines) {
         int servers = indexOf(lines, "@servers");
@@ -221,8 +221,8 @@ final class RequestForwarding {
      * Returns the backend directives with which an old worker forwards requests to the current
      * worker. The list is empty if the backend does not support forwarding.
      *
-     * @param address a function that takes the name of an internal frontend. It returns a string
-     *     with that frontend's socket address and the server options for connecting to it.
+     * @param address maps the name of an internal frontend to its socket address, followed by the
+     *     server options for connecting to that address
      */
     List<String> servers(BackendSection section, UnaryOperator<String> address) {
         if (!appliesTo(section)) {

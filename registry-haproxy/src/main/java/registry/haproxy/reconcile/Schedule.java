@@ -14,7 +14,7 @@ final class Schedule {
 
     /**
      * The normal interval between polls of HAProxy's servers. It is also the delay before the next
-     * full pass when a change ends the idle state.
+     * full reconciliation pass after an error, or after activity ends an idle period.
      */
     static final Duration SERVER_POLL_INTERVAL = Duration.ofMillis(250);
 

@@ -12,8 +12,8 @@ final class ServerLine {
     private ServerLine() {}
 
     /**
-     * Returns a {@code server} line without the shared options. An empty {@code instance} produces
-     * a disabled placeholder.
+     * Returns a {@code server} line without the options that all servers of the backend share. An
+     * empty {@code instance} produces a disabled placeholder.
      */
     static String of(String name, int id, Optional<DesiredServer> instance) {
         String server = "server " + name + " ";

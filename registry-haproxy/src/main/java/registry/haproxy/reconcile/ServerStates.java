@@ -65,9 +65,9 @@ final class ServerStates {
     }
 
     /**
-     * Finds the servers that had failed their health check in the previous worker but are up in the
-     * new worker. Returns the changes that mark them as down. The state file misses a failure that
-     * occurs while HAProxy is already loading the new configuration.
+     * Returns the changes that mark a server as down if it failed its health check in the previous
+     * worker but is up in the new worker. This happens if the check fails while HAProxy is already
+     * loading the new configuration, because the state file misses that failure.
      */
     static List<SlotChange> missedFailures(
             ConfigRenderer renderer,

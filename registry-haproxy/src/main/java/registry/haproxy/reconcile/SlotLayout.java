@@ -35,8 +35,8 @@ public final class SlotLayout {
     }
 
     /**
-     * Raises each service's slot count to at least the number of slots in the running HAProxy.
-     * Shrinking a backend would cause a needless reload.
+     * Raises the slot count of each service that uses server slots to at least the number of slots
+     * in the running HAProxy. Shrinking a backend would cause a needless reload.
      */
     public void observe(List<ServiceConfig> services, Map<String, List<Slot>> actual) {
         for (ServiceConfig service : services) {

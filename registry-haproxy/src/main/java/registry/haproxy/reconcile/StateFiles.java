@@ -36,8 +36,8 @@ final class StateFiles {
     /**
      * Returns the path of a state file.
      *
-     * @param servers a description of all servers in the file. A hash of this description is
-     *     appended to the file name.
+     * @param servers the rendered server lines of all occupied slots, grouped by service. A hash of
+     *     these bytes is appended to the file name.
      */
     static Path path(HaproxyConfig haproxy, byte[] servers) {
         return Path.of(haproxy.stateFile() + "." + Sha256.hex(servers, 6));

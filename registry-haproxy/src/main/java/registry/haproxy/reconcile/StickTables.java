@@ -8,7 +8,7 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 /**
  * Keeps stick table entries across a reload. An old worker passes a table to the new worker only if
  * the table belongs to a {@code peers} section. Tables without such a section are therefore
- * assigned to a generated one that contains only the local peer.
+ * assigned to a generated section that contains only the local peer.
  */
 final class StickTables {
     static final String PEERS = "registry-local";

@@ -24,7 +24,7 @@ final class UnresponsiveServers {
     /**
      * Returns whether a server is unresponsive: HAProxy's health check has timed out, and the
      * registry reports the instance as critical. Always returns false for a backend that the user
-     * wrote, because such a backend may not retry aborted requests.
+     * wrote, because such a backend might not be configured to retry aborted requests.
      */
     static boolean isUnresponsive(
             ConfigRenderer renderer, DesiredState desired, ServiceConfig service, Slot slot) {

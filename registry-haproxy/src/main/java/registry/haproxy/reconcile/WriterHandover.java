@@ -60,8 +60,8 @@ final class WriterHandover {
 
     /**
      * Advances the pending handovers. Closes the old workers' connections to each affected backend.
-     * Returns the changes that enable the new writer in each backend that had no connections left
-     * to close. Call this method after the configuration file has been written.
+     * If a backend has no connections left to close, the result includes the changes that enable
+     * its new writer. Call this method after the configuration file has been written.
      *
      * @param current a session with the worker for which the plans were computed
      * @param master the master CLI, or null if there is no master socket. If null, connections in

@@ -44,6 +44,7 @@ public record Slot(
     public static final int FORCED_DRAIN = 0x08;
     private static final int RESOLUTION_MAINTENANCE = 0x20;
     private static final int DRAIN = FORCED_DRAIN | 0x10;
+    // These are bits of srv_agent_state.
     private static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
     // These are L4TOUT, L6TOUT and L7TOUT in HAProxy's enum healthcheck_status.
@@ -101,8 +102,8 @@ public record Slot(
     }
 
     /**
-     * Returns whether the server is not in maintenance. A server with an enabled agent check always
-     * counts as in service, because the agent controls its state.
+     * Returns whether the server is not in maintenance. A server whose HAProxy {@code agent-check}
+     * is enabled always counts as in service, because that check controls the server's state.
      */
     public boolean isInService() {
         return (admin & (FORCED_MAINTENANCE | RESOLUTION_MAINTENANCE)) == 0 || isAgentEnabled();

@@ -129,8 +129,8 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns a copy in which each {@code add server} command is followed by one that generates the
-     * server's dynamic cookie.
+     * Returns a copy of this change with an extra command after each {@code add server}. The extra
+     * command generates the new server's dynamic cookie.
      */
     public SlotChange withDynamicCookie(String backend) {
         List<Command> extended = new ArrayList<>();
@@ -172,8 +172,9 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns a change that deletes a server in maintenance. If the server still has connections,
-     * the change succeeds without effect and a later pass retries it.
+     * Returns a change that deletes a server, which must be in maintenance mode. If the server
+     * still has connections, the change succeeds without effect and the reconciler retries it
+     * later.
      */
     public static SlotChange delete(String backend, Slot slot) {
         String server = server(backend, slot);

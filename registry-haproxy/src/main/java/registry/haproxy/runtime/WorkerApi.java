@@ -31,9 +31,10 @@ public final class WorkerApi implements RuntimeApi {
     }
 
     /**
-     * Returns a client for the current worker.
+     * Returns a client for the current HAProxy worker.
      *
-     * @param masterSocket the master socket, or null to disable the fallback
+     * @param masterSocket the master socket to use if the worker's socket is unavailable, or null
+     *     to use only the worker's socket
      */
     public static RuntimeApi of(Path socket, @Nullable Path masterSocket) {
         RuntimeApi worker = () -> connectDirectly(socket);
@@ -43,8 +44,9 @@ public final class WorkerApi implements RuntimeApi {
     }
 
     /**
-     * Connects to the worker without going through the master. Tries the additional socket of
-     * {@link AdminSocket} first, if it exists, and then the configured socket.
+     * Connects to the worker without going through the master. Tries the {@linkplain
+     * AdminSocket#alternative admin-level socket} first, if it exists, and then the configured
+     * socket.
      */
     private static Session connectDirectly(Path socket) throws IOException {
         Path alternative = AdminSocket.alternative(socket);

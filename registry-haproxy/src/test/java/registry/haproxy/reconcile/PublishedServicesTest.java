@@ -75,7 +75,7 @@ class PublishedServicesTest {
                 served.services().getFirst(),
                 new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
-        // The catalog no longer lists "a", but its instances are still served.
+        // The catalog no longer lists "a", but HAProxy still serves its instances.
         assertThat(list("A")).containsExactly("web:a");
         assertThat(served.unpublishedServices())
                 .containsExactly("A: host name is already used by web:a");
@@ -244,7 +244,7 @@ class PublishedServicesTest {
             listed.put("n" + number, Set.of("public"));
         }
         assertThat(withPublished(listed).unpublishedServices())
-                .containsExactly("n1000: more than 1000 services have the tag public");
+                .containsExactly("n1000: the publish rule for the tag public has reached its limit of 1000 services");
     }
 
     @Test

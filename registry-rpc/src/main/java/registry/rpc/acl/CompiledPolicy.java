@@ -100,7 +100,8 @@ public final class CompiledPolicy {
 
     /**
      * Returns whether a permission is allowed for all names that start with {@code
-     * permission.name()}.
+     * permission.name()}. In warn mode, a missing permission is recorded and then allowed, except
+     * for ACL management.
      */
     public boolean allowsPrefix(Permission permission) {
         return rulesFor(permission.resource())

@@ -18,7 +18,7 @@ public record ResolvedToken(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String expirationTime) {
     /**
      * Returns whether the token has expired. Agents use this to check cached tokens, because an
-     * agent that cannot reach the servers does not learn that they have deleted an expired token.
+     * agent that cannot reach the servers does not learn that an expired token has been deleted.
      */
     public boolean hasExpired() {
         return !expirationTime.isEmpty() && Instant.now().isAfter(Instant.parse(expirationTime));

@@ -39,8 +39,8 @@ public record Admission(
         /** The peer may gossip, or send requests as a client agent of this datacenter. */
         CLIENT,
         /**
-         * The peer may also act as a server of another datacenter that forwards requests to this
-         * one.
+         * The peer has the {@link #CLIENT} permissions, and may also forward requests as a server
+         * of another datacenter.
          */
         FEDERATED,
         /**

@@ -18,9 +18,9 @@ import registry.common.util.LruMap;
  *
  * <p>The replay windows are kept in memory, and only for the {@link #MAX_CACHED_SENDERS} most
  * recently seen senders. This class therefore accepts a recorded datagram again after a restart, on
- * another node, or after the sender's window has been evicted. The gossip protocol covers the first
- * two cases: each payload names its destination by a random ID that changes at every start, and
- * other processes ignore it.
+ * another node, or after the sender's window has been evicted. The gossip protocol prevents replays
+ * in the first two cases. Each payload identifies its destination process by a random ID that
+ * changes at every start, and a process ignores payloads for other IDs.
  *
  * <pre>
  * header      "RGU1", sender ID (16 bytes), key ID (8), sequence number (8); authenticated

@@ -61,7 +61,7 @@ public final class Handshake {
     public record Session(InputStream in, OutputStream out, @Nullable GossipKey key) {}
 
     /**
-     * The connection that a handshake is valid for.
+     * The properties of a connection to which a handshake is cryptographically bound.
      *
      * @param channelBinding the exported keying material of the surrounding TLS session (RFC 9266),
      *     or an empty array without TLS
@@ -96,7 +96,7 @@ public final class Handshake {
     private Handshake() {}
 
     /**
-     * Runs the client's side of the handshake. Blocks.
+     * Runs the client's side of the handshake, and blocks until it is complete.
      *
      * @param keys the keys to offer, in order of preference
      * @throws HandshakeRejectedException if the server has none of the keys or cannot prove that it

@@ -150,8 +150,8 @@ public final class BoundedRegex {
 
     /**
      * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes
-     * are returned as 0. This is sufficient because they cannot encode the characters that RE2/J
-     * fails to case-fold.
+     * are returned as 0. Their value is not needed, because the callers look only for U+1C80 to
+     * U+1C88, which such escapes cannot encode.
      */
     private int nextCharacter() {
         if (accept(HEX_ESCAPE)) {

@@ -38,12 +38,15 @@ public interface MembershipView {
     /** The metadata key for a server's ID in the Raft configuration. */
     String RAFT_ID = "raft_id";
 
-    /** The metadata key for the validity period of a member's TLS certificates. */
+    /**
+     * The metadata key for the validity period of a member's TLS certificate. A member that uses
+     * several certificates reports the one that expires first.
+     */
     String CERTIFICATE = "tls:cert";
 
     /**
      * The metadata key for the validity period of the CA certificate that issued a member's TLS
-     * certificate. If there are several, the member reports the one that expires first.
+     * certificate. A member that uses several CA certificates reports the one that expires first.
      */
     String CA_CERTIFICATE = "tls:ca";
 

@@ -189,7 +189,7 @@ final class Connections implements AutoCloseable {
             }
         }
         open.add(connection);
-        // The key may have been removed during the handshake. Check this after adding the
+        // The gossip key may have been removed during the handshake. Check this after adding the
         // connection to the set, so that a concurrent removal cannot be missed.
         if (isRevoked(connection)) {
             open.remove(connection);

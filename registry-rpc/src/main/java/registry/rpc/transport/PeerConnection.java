@@ -290,7 +290,7 @@ public final class PeerConnection {
         protocol.threads().newThread(this::readLoop).start();
     }
 
-    /** Returns the gossip key that authenticated this connection, or null. */
+    /** Returns the gossip key that authenticated this connection, or null if none was used. */
     @Nullable GossipKey key() {
         return key;
     }

@@ -179,8 +179,8 @@ final class CompiledPolicyTest {
             assertThat(compiled.allows(new Permission(Resource.KEY, required, name)))
                     .as("%s %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(naive(rules, name, allowed).compareTo(required) >= 0);
-            // Rule names have at most 3 letters and never contain "c". Checking all names of up to
-            // 4 letters therefore covers every case.
+            // Rule names have at most 3 letters and use only "a" and "b". Checking all names of up
+            // to 4 letters from "a", "b" and "c" therefore covers every case.
             boolean everywhere =
                     names(name, 4)
                             .allMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);

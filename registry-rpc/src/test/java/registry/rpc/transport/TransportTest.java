@@ -448,8 +448,9 @@ class TransportTest {
     }
 
     /**
-     * An idle client connection is pinged rarely, to save bandwidth between datacenters. It must
-     * therefore not time out unless it is waiting for a response.
+     * An idle client connection is pinged only rarely, to save bandwidth between datacenters. Long
+     * silences are therefore normal, and the connection must time out only while it is waiting for
+     * a response.
      */
     @Test
     void idleClientConnectionTimesOutOnlyAfterRequest() {

@@ -42,7 +42,8 @@ import registry.server.state.TableDef;
  * The {@code /v1/acl} endpoints for tokens, policies and roles. Source: Consul 1.9.8
  *
  * @param dataDir this server's data directory, which may contain the bootstrap reset file
- * @param replicator supplies the replicator, or null unless this is a secondary datacenter
+ * @param replicator the supplier of the replicator. It returns null if this is not a secondary
+ *     datacenter.
  */
 public record AclEndpoint(
         Proposer proposer,
@@ -216,7 +217,8 @@ public record AclEndpoint(
 
     /**
      * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter
-     * forwards the request to the primary datacenter unless the object is local.
+     * forwards the request to the primary datacenter. The exceptions are new local tokens, and
+     * existing objects that were created or modified in this datacenter.
      *
      * @param parser the {@link AclRequestParser} method that parses the request
      */

@@ -157,7 +157,7 @@ public final class AclReplicator implements AutoCloseable {
             throw ApiException.rejected("acl.tokens.replication is not set");
         }
         // Compare all ACLs with the primary again if the local ACLs have changed since the last
-        // comparison. The change may have resolved a conflict.
+        // comparison. The local change may have resolved a replication conflict.
         boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
         long knownIndex = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(Long.toString(knownIndex)));
@@ -295,8 +295,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Forwards a write to the primary datacenter with the caller's token, and then waits up to two
-     * seconds for the result to be replicated.
+     * Forwards a write to the primary datacenter with the caller's token. If the response has a
+     * {@code ModifyIndex}, waits up to two seconds for the write to be replicated.
      *
      * @throws ApiException the primary's error, or {@code UNREACHABLE} if the primary is
      *     unreachable or has no leader

@@ -88,7 +88,8 @@ public final class AclRequestParser {
     }
 
     /**
-     * Returns the command that creates the built-in objects and the initial management token.
+     * Returns the command that creates the global-management policy, the anonymous token and the
+     * initial management token.
      *
      * @param secret the secret of the initial management token, or empty if none is configured
      */

@@ -111,7 +111,7 @@ public final class AclTables {
         return rules.stream().map(Rule::toString).collect(Collectors.joining("\n"));
     }
 
-    /** Returns the unexpired token with the secret, or null if there is none. */
+    /** Returns the unexpired token with the given SecretID, or null if there is none. */
     public static @Nullable AclToken bySecret(StateView state, String secret) {
         return state.table(TOKENS).group(BY_SECRET, digest(secret)).values().stream()
                 .filter(row -> !row.isExpired(state.time()))
@@ -177,7 +177,10 @@ public final class AclTables {
                 .toList();
     }
 
-    /** Returns the lowercase AccessorIDs of the tokens that expire at or before {@code time}. */
+    /**
+     * Returns the lowercase AccessorIDs of the tokens that expire at or before {@code time}, which
+     * is in cluster time ({@link registry.server.state.State#time}).
+     */
     public static List<String> expiredTokenIds(StateView state, long time) {
         return state.table(TOKENS).rows().values().stream()
                 .filter(row -> row.isExpired(time))
@@ -185,15 +188,15 @@ public final class AclTables {
                 .toList();
     }
 
-    /** Returns the number of tokens that were created by logging in with an auth method. */
+    /** Returns the number of tokens that were created by logging in with the given auth method. */
     public static int loginTokenCount(StateView state, String authMethod) {
         return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).size();
     }
 
     /**
-     * Returns the keys of the tokens that were created by logging in with an auth method.
-     * Replicated tokens are omitted, because they belong to an auth method of the primary
-     * datacenter.
+     * Returns the lowercase AccessorIDs of the tokens that were created by logging in with the
+     * given auth method. Replicated tokens are omitted, because they belong to an auth method of
+     * the primary datacenter.
      */
     public static List<String> loginTokenIds(StateView state, String authMethod) {
         return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).values().stream()

@@ -202,8 +202,8 @@ final class AuthMethodEndpoint {
 
     /**
      * Deletes an auth method. If the auth method does not exist, this succeeds without proposing a
-     * command. Proposing one would needlessly raise the feature level that the cluster requires, as
-     * every auth method command does.
+     * command. The command is skipped because any auth method command can raise the feature level
+     * that the cluster requires.
      */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");

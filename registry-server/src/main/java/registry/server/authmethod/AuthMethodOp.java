@@ -97,8 +97,8 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
         static final int MAX_TOKENS_PER_JWT = 256;
 
         /**
-         * The length of the accessor ID prefix that is derived from the JWT. The prefix is the
-         * first two groups of the UUID.
+         * The number of leading characters of an accessor ID that are derived from the JWT. These
+         * characters are the first two groups of the UUID.
          */
         static final int JWT_PREFIX_LENGTH = 13;
 

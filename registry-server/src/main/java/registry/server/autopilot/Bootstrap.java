@@ -44,8 +44,8 @@ final class Bootstrap {
         record Vote(BootstrapVote vote) implements Step {}
 
         /**
-         * The instruction to start Raft, because all initial voters have cast the same vote or the
-         * cluster is already running.
+         * The instruction to start Raft. It is returned when all initial voters have cast the same
+         * bootstrap vote, or when the cluster that this server voted for is already running.
          */
         record StartRaft() implements Step {}
 

@@ -97,8 +97,8 @@ public final class ClusterConsensus implements Consensus {
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
-     * Starts the search for a cluster. If the server already belongs to a cluster or can bootstrap
-     * alone, Raft is started before this constructor returns.
+     * Starts looking for a cluster to join or bootstrap. If the server already belongs to a cluster
+     * or can bootstrap alone, Raft is started before this constructor returns.
      *
      * @param transport the transport on which Raft is served; the caller opens its port
      * @param hasJoinAddresses whether join addresses are configured. If they are, a server with
@@ -373,8 +373,8 @@ public final class ClusterConsensus implements Consensus {
 
     /**
      * Runs one round of maintenance after Raft has started. Halts the process if this cluster has
-     * been replaced, updates the peer connections and, on the leader, adds or removes servers.
-     * Returns true if more work may be possible soon.
+     * been replaced. Otherwise, updates the peer connections and, on the leader, adds or removes
+     * servers. Returns true if more work may be possible soon.
      */
     private boolean maintain() throws IOException {
         JraftNode node = raft;

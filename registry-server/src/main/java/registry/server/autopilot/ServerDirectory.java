@@ -73,15 +73,15 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the RPC addresses to poll. They belong to the other servers that are known from
-     * gossip or are Raft peers.
+     * Returns the RPC addresses to poll: those of the Raft peers and of the servers known from
+     * gossip. This server's own address is excluded.
      */
     Set<String> addressesToMonitor() {
         Set<String> addresses =
                 new HashSet<>(ServerIdentityPoller.proposedAddresses(members).keySet());
         storedAddresses.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
         // Also poll a server whose name or ID conflicts with this node's. Such a server is not in
-        // the member list, but this server's disk may be a copy of that server's disk.
+        // the member list. Polling it reveals whether this server runs on a copy of its disk.
         members.conflictingMember()
                 .filter(MembershipView.Peer::server)
                 .ifPresent(rival ->

@@ -61,7 +61,8 @@ final class Succession {
     /**
      * Creates an instance with no pending claims.
      *
-     * @param copies the cluster IDs that {@link #copies} returned before this server restarted
+     * @param copies the IDs of the clusters that were known to be copies before this server
+     *     restarted; see {@link #copies()}
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);
@@ -93,8 +94,8 @@ final class Succession {
     }
 
     /**
-     * Checks the responses for servers that claim to replace this cluster. Returns the first server
-     * whose claim is accepted, or empty if there is none.
+     * Searches the responses for servers whose cluster claims to have replaced this cluster.
+     * Returns the first server whose claim is accepted, or empty if there is none.
      *
      * @param knownAddress returns the RPC address of a member of this cluster by its Raft ID
      */

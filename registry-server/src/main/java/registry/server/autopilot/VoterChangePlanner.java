@@ -98,7 +98,8 @@ record VoterChangePlanner(
                             && state != State.FAILED
                             && !aliveVoters.contains(raftId)) {
                 // The server has notified the leader that it is leaving, or gossip reports that it
-                // has left. A gossip report is ignored while a voter still responds to the leader.
+                // has left. The gossip report is ignored if the server is a voter that still
+                // responds to the leader.
                 leaving.add(raftId);
             } else if (state == State.ALIVE) {
                 alive.add(raftId);
@@ -188,8 +189,9 @@ record VoterChangePlanner(
     }
 
     /**
-     * Returns the dead voters, starting with the one that has been unresponsive longest. The list
-     * is empty if {@code cleanup_dead_servers} is disabled.
+     * Returns the voters that have timed out and are not in {@code alive}, starting with the one
+     * that has been unresponsive longest. The list is empty if {@code cleanup_dead_servers} is
+     * disabled.
      */
     private List<String> deadVoters(Set<String> alive) {
         return unresponsiveVoters()

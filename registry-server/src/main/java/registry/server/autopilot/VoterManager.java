@@ -48,7 +48,7 @@ final class VoterManager {
 
     /**
      * The minimum interval between leadership transfers that are caused by an unreachable RPC port.
-     * A transfer may not fix the problem, so it must not be repeated too often.
+     * A transfer might not fix the problem, so it must not be repeated too often.
      */
     private static final long TRANSFER_COOLDOWN_SECONDS = 300;
 
@@ -61,8 +61,8 @@ final class VoterManager {
 
     /**
      * The lock that is held while Autopilot changes the membership and while the cluster's feature
-     * level is raised. Without it, a server with an older version could become a voter between
-     * checking the servers' levels and raising the cluster's level.
+     * level is raised. Without it, a server with an older version could become a voter after the
+     * leader has checked the servers' levels but before it has raised the cluster's level.
      */
     private final ReentrantLock membershipLock = new ReentrantLock();
 
@@ -104,8 +104,8 @@ final class VoterManager {
     }
 
     /**
-     * Resets the leader state while this server is a follower. If it becomes the leader again, the
-     * stabilization time of each learner starts over.
+     * Resets the leader state while this server is a follower. If this server becomes the leader
+     * again, the stabilization time of each learner starts over.
      */
     void resetLeaderState() {
         postponeTransfer(UNREACHABLE_TIMEOUT_SECONDS);

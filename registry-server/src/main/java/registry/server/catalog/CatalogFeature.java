@@ -67,8 +67,8 @@ public final class CatalogFeature implements Feature {
                 new LeaderTask(
                         "elections",
                         term -> {
-                            // A single server elects itself whenever it starts, so its elections
-                            // are not recorded in the health history.
+                            // In a single-server cluster, the server elects itself at every start,
+                            // so such elections are not recorded in the health history.
                             if (lastTerm.get() != term && server.consensus().peers().size() > 1) {
                                 server.internalProposer()
                                         .propose(

@@ -4,8 +4,9 @@ import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 
 /**
- * The keys of the catalog's indexes and watches. Keys that contain a name ignore its case and end
- * with a terminator, so that {@code web} is not a prefix of {@code web-2}.
+ * The keys of the catalog's indexes and watches. Names in keys are case-insensitive. A key that
+ * contains a name ends with a terminator, so that the key for {@code web} is not a prefix of the
+ * key for {@code web-2}.
  */
 @Deterministic
 public final class IndexKeys {

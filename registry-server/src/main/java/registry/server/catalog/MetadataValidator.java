@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
-/** The validator of node and service metadata. Source: Consul 1.9.8 */
+/** The validator of node and service metadata. The rules are based on Consul 1.9.8. */
 public final class MetadataValidator {
     private static final int MAX_PAIRS = 64;
     private static final int MAX_KEY_LENGTH = 128;

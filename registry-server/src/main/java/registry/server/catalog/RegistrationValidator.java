@@ -102,10 +102,10 @@ public record RegistrationValidator(
     }
 
     /**
-     * Returns the time that the agent reported, or null if that time is missing, before 1970, or
-     * more than a day in the future. If the result is null, the catalog uses the leader's time
-     * instead. An implausible time is not an error, because an agent with a wrong clock must still
-     * be able to report check results.
+     * Returns the time of a check's last status change, as reported by the agent. Returns null if
+     * that time is missing, before 1970, or more than a day in the future. If the result is null,
+     * the catalog uses the leader's time instead. An implausible time is not an error, because an
+     * agent with a wrong clock must still be able to report check results.
      */
     private static @Nullable Instant plausible(@Nullable Instant since) {
         return since == null

@@ -39,16 +39,16 @@ import registry.server.state.Tx;
  *   <li>A client waits for at most {@link RequestId#WINDOW} writes.
  *   <li>If one client's results would exceed {@link #MAX_CLIENT_BYTES}, only the outcome of a new
  *       write is stored, without its result value.
- *   <li>If the table exceeds {@link #MAX_LARGE_CLIENTS_BYTES}, the result values of the least
- *       recently active clients are dropped. If that is not enough, writes that need more space
- *       fail with {@code OVERLOADED}.
+ *   <li>If the clients with large results together exceed {@link #MAX_LARGE_CLIENTS_BYTES}, the
+ *       least recently active of them lose their result values. If that is not enough, writes that
+ *       need more space fail with {@code OVERLOADED}.
  *   <li>When a new client is added, clients without a write for a day are removed. If the table is
  *       still full, the least recently active client is evicted.
  * </ul>
  */
 @Deterministic
 public final class DedupTable {
-    /** The results by client. Snapshots that users save do not contain this table. */
+    /** The cached write results by client ID. Snapshots that users save omit this table. */
     public static final TableDef<CachedResults> CLIENTS =
             TableDef.of("once-clients", CachedResults.class, CachedResults::id, List.of());
 
@@ -74,8 +74,8 @@ public final class DedupTable {
     private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
 
     /**
-     * How long a client with large results must be inactive before it may be evicted to free space.
-     * This is longer than any client keeps retrying a write.
+     * How long a client with large results must be inactive before its entry may be removed
+     * entirely to free space. This timeout is longer than any client keeps retrying a write.
      */
     private static final long IDLE_TIMEOUT_MILLIS = 10 * 60 * 1000L;
 

@@ -9,12 +9,12 @@ import org.jspecify.annotations.Nullable;
  * @param rejectsNewRowsWhenFull whether new rows are rejected while the heap of any server is at
  *     least three quarters full
  * @param rowBytes a function that estimates the size of a row in bytes. It is null if the table
- *     does not hold application data. The growth of application data is limited once the heap is
- *     five eighths full.
+ *     does not hold application data. The growth of application data is limited once the smallest
+ *     heap in the cluster is five eighths full.
  */
 public record MemoryAccounting<R>(
         boolean rejectsNewRowsWhenFull, @Nullable ToLongFunction<R> rowBytes) {
-    /** The estimated memory of a row apart from its variable content. */
+    /** The estimated memory use of a row, excluding its variable-length content. */
     public static final int ROW_OVERHEAD_BYTES = 500;
 
     /**
@@ -42,8 +42,8 @@ public record MemoryAccounting<R>(
     }
 
     /**
-     * Returns a copy of this policy that does not reject new rows when the heap is three quarters
-     * full. If the table holds application data, the limit on the growth of application data still
+     * Returns a copy of this policy that accepts new rows even when the heap is three quarters
+     * full. If the table holds application data, the separate growth limit for that data still
      * applies.
      */
     public MemoryAccounting<R> admittingRowsWhenFull() {

@@ -45,7 +45,9 @@ public record ServerContext(
     public static final class Components {
         private final Map<Class<?>, Object> instances = new HashMap<>();
 
-        /** Returns the instance of a class, and creates it on the first call. */
+        /**
+         * Returns the shared instance of a type. The first call creates it with {@code factory}.
+         */
         public synchronized <T> T get(Class<T> type, Supplier<T> factory) {
             // Do not use computeIfAbsent here. The factory may call this method for another
             // component, and HashMap does not allow such a nested update.

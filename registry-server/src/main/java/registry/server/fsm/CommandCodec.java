@@ -17,18 +17,29 @@ import registry.server.state.Op;
 /**
  * The binary encoding of the commands in the Raft log.
  *
- * <p>A command consists of the format version (1 byte), the command code (1), the cluster time in
- * milliseconds (8), the leader's wall clock in milliseconds (8), and the op as JSON. A {@link
- * DedupOp} has the code {@link #DEDUP_CODE}, and its JSON is preceded by the length of the client
- * ID (1), the client ID, the write number (8), the oldest pending number (8), the position of the
- * command within its write (4), and the code of the wrapped op (1).
+ * <p>A command consists of a header and the op as JSON. The header contains the format version (1
+ * byte), the command code (1 byte), the cluster time (8 bytes) and the leader's wall clock (8
+ * bytes). Both times are in milliseconds.
+ *
+ * <p>A {@link DedupOp} has the code {@link #DEDUP_CODE}. The following fields come between its
+ * header and the JSON of the wrapped op:
+ *
+ * <ol>
+ *   <li>the length of the client ID (1 byte), followed by the client ID
+ *   <li>the number of the write (8 bytes)
+ *   <li>the number of the client's oldest pending write (8 bytes)
+ *   <li>the position of the command within its write (4 bytes)
+ *   <li>the code of the wrapped op (1 byte)
+ * </ol>
  */
 final class CommandCodec {
     private static final byte VERSION = 1;
     private static final byte DEDUP_CODE = 20;
     private static final int HEADER_BYTES = 18;
 
-    /** The size of a {@link DedupOp} envelope without the client ID. */
+    /**
+     * The size of the fields that a {@link DedupOp} adds after the header, without the client ID.
+     */
     private static final int ENVELOPE_BYTES = 22;
 
     private static final Map<Integer, CommandType<?>> BY_CODE = new HashMap<>();

@@ -64,8 +64,8 @@ public final class Fsm implements StateMachine {
     private volatile @Nullable Leadership leadership;
 
     /**
-     * The last applied index and the cluster time at which it became visible to readers, or null if
-     * this server is not the leader.
+     * The index of the last applied command, together with the cluster time at which its changes
+     * became visible to readers. The field is null if this server is not the leader.
      */
     private volatile @Nullable Applied lastApplied;
 
@@ -310,7 +310,9 @@ public final class Fsm implements StateMachine {
         return current == null ? 0 : current.term;
     }
 
-    /** Returns the {@link State#time} for a new command in milliseconds. */
+    /**
+     * Returns the {@linkplain State#time cluster time} to assign to a new command, in milliseconds.
+     */
     public long time() {
         Leadership current = leadership;
         return current == null

@@ -38,7 +38,10 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
         submit(op);
     }
 
-    /** Returns a proposer that admits a command to this log only if every server can apply it. */
+    /**
+     * Returns a proposer that appends a command to the Raft log only if every server supports the
+     * feature level that the command requires.
+     */
     public Proposer gatedByFeatureLevel(StateStore store) {
         return new FeatureLevelGate(
                 this,

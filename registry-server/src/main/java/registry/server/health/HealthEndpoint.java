@@ -211,8 +211,8 @@ public final class HealthEndpoint {
     }
 
     /**
-     * Serves {@code /v1/health/history}: the most recent changes, newest first. {@code limit}
-     * defaults to 100.
+     * Serves {@code /v1/health/history}, which lists the most recent health changes, newest first.
+     * The {@code limit} parameter defaults to 100.
      */
     public ReadPlan history(ServerRequest request) {
         int limit = limit(request.first("limit"));
@@ -233,8 +233,8 @@ public final class HealthEndpoint {
     /**
      * Returns a filter for the changes that match the {@code service}, {@code node} and {@code
      * check} parameters. With the {@code node-checks} flag, {@code service} also matches changes to
-     * node-level checks on the nodes that run or have run the service. The {@code elections} flag
-     * alone determines whether leader elections are included.
+     * node-level checks on the nodes that run or have run the service. Leader elections are
+     * included whenever the {@code elections} flag is set, regardless of the other parameters.
      */
     private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
         Predicate<HealthChange> serviceFilter =

@@ -180,7 +180,7 @@ public final class UiEndpoint {
                 sources.add(source);
             }
             for (HealthCheck check : entry.checks()) {
-                // A node check is counted once, however many instances are on the node.
+                // Count each node-level check once, even if the node has several instances.
                 if (entries.size() == 1
                         || counted.add(Keys.join(Keys.fold(check.node()), check.checkId()))) {
                     states.merge(check.status(), 1, Integer::sum);

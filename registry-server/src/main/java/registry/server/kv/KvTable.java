@@ -62,9 +62,10 @@ public final class KvTable {
     }
 
     /**
-     * Adjusts a restored pair so that its lock index never decreases. Restoring a held lock counts
-     * as a new acquisition and increases the lock index, unless the current pair has the same
-     * session and lock index.
+     * Adjusts a restored pair so that its lock index never decreases. If the restored pair is
+     * locked, its lock index must also be higher than the current one, as after a new acquisition.
+     * The exception is a lock that the current pair already has, with the same session and lock
+     * index.
      */
     private static KvPair restorePair(
             KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {
@@ -151,7 +152,7 @@ public final class KvTable {
                         .anyMatch(delay -> delay.until() <= time);
     }
 
-    /** Returns whether a lock-delay is waiting for {@link KvOp.StartLockDelays}. */
+    /** Returns whether any lock-delay has yet to be started by {@link KvOp.StartLockDelays}. */
     public static boolean hasPendingDelays(StateView state) {
         return !pendingDelays(state).isEmpty();
     }

@@ -33,8 +33,8 @@ import registry.server.state.StateView;
  *   <li>A member without a cluster ID is not registered while servers of another cluster are
  *       visible.
  *   <li>An external node, which is registered without an agent, is not affected when a member with
- *       the same name fails or leaves. If ACLs are enabled, such a member also cannot take over the
- *       node.
+ *       the same name fails or leaves. If ACLs are enabled, a live member with that name also
+ *       cannot take over the node.
  *   <li>A member cannot change the address of a node that is bound to an agent's token. The member
  *       is reported as failed until the agent has registered the new address with that token.
  * </ol>
@@ -77,7 +77,7 @@ public final class CatalogMembers implements MembershipView {
 
     /**
      * Returns the delay until the next reconciliation. This is normally {@code delay}, but it is at
-     * most one second while any member conflicts with the catalog.
+     * most one second while any member's gossip state conflicts with the catalog.
      */
     public Duration limitDelay(Duration delay) {
         return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0

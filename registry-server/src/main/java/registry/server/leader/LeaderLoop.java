@@ -61,8 +61,8 @@ public final class LeaderLoop implements AutoCloseable {
             boolean changed = true;
             while (!closed) {
                 long term = leadingTerm.getAsLong();
-                // On a follower, report a loss of leadership after every signal. The server may
-                // have gained and lost leadership between two iterations of this loop.
+                // A follower reports a loss of leadership after every signal, because it may have
+                // gained and lost leadership between two iterations of this loop.
                 if (lastTerm != 0 && term != lastTerm || changed && term == 0) {
                     leadershipLost.run();
                 }

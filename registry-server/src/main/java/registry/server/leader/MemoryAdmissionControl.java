@@ -78,8 +78,9 @@ public final class MemoryAdmissionControl implements Proposer {
     private long applicationGrowthBytes;
 
     /**
-     * The number of bytes that updates have added to existing rows while the heap was three
-     * quarters full. Only tables with the {@link MemoryAccounting#untilFull} policy are counted.
+     * The number of bytes that updates have added to existing rows while the heap was at least
+     * three quarters full. Only tables with the {@link MemoryAccounting#untilFull} policy are
+     * counted.
      */
     @GuardedBy("this")
     private long updatedBytes;
@@ -157,8 +158,8 @@ public final class MemoryAdmissionControl implements Proposer {
             return true;
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
-        // Updates may add a total of 1/16 of the heap. Large updates may use only half of that
-        // amount, to leave room for small updates such as check results.
+        // While the heap is full, updates may add a total of 1/16 of the heap size. Large updates
+        // may use only half of that amount, to leave room for small updates such as check results.
         if (updated > 0 && updatedBytes + updated > heap.max / (updated > SMALL_BYTES ? 32 : 16)) {
             return true;
         }
@@ -239,8 +240,9 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the heap size and status that a server has reported. If the server has not reported
-     * them yet, assumes that its heap is as large as the local heap and is not full.
+     * Returns a server's heap size and whether that heap is full, as reported by the server. If the
+     * server has not reported yet, assumes that its heap is as large as the local heap and is not
+     * full.
      */
     @GuardedBy("this")
     private Heap heap(Consensus.Peer server) {

@@ -22,7 +22,8 @@ import registry.server.state.Keys;
 final class NodeProber {
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
 
-    // These timeouts approximately match those of the gossip failure detector.
+    // These timeouts define how long probes must keep failing before a node counts as failed. They
+    // approximately match the timeouts of the gossip failure detector.
     private static final Duration NOT_FOUND_TIMEOUT = Duration.ofSeconds(6);
     private static final Duration AGENT_DOWN_TIMEOUT = Duration.ofSeconds(10);
 

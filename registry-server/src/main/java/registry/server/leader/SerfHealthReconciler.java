@@ -109,8 +109,9 @@ public final class SerfHealthReconciler {
     private final Set<String> failed = new HashSet<>();
 
     /**
-     * The members whose gossip state has been {@code FAILED} or {@code LEFT} since the start of the
-     * term. A probe must confirm that such a member is gone.
+     * The members that were {@code FAILED} or {@code LEFT} in gossip during the {@link
+     * #TERM_START_PERIOD} and have not returned since. A probe must confirm that such a member is
+     * gone.
      */
     private final Set<String> unconfirmed = new HashSet<>();
 
@@ -124,7 +125,7 @@ public final class SerfHealthReconciler {
     /**
      * Creates a reconciler.
      *
-     * @param self the name of this server's node, which it never deregisters
+     * @param self the name of this server's node, which the reconciler never deregisters
      * @param reconnectTimeout the time after which a node that is unknown to gossip is deregistered
      */
     public SerfHealthReconciler(
@@ -226,8 +227,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Deregisters the node of a failed member that gossip has dropped. Returns false if that must
-     * be retried in the next run.
+     * Deregisters the node of a failed member that gossip has dropped. Returns false if the node
+     * may not be deregistered yet, in which case the next run tries again.
      */
     private boolean deregisterForgotten(String name) {
         Node node = CatalogTable.node(store.current(), name);
@@ -395,7 +396,7 @@ public final class SerfHealthReconciler {
 
     /**
      * Probes a node that is unknown to gossip, and marks it critical once the probes have failed
-     * for long enough. A new node without a node ID is not probed yet.
+     * for long enough. The node is not probed if {@code isNew} is true and the node has no node ID.
      *
      * @param isNew whether the node became unknown to gossip within the last
      *     {@code AGENTLESS_GRACE_PERIOD}. False if the node was already unknown when this leader's

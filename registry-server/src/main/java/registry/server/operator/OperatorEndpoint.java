@@ -49,7 +49,7 @@ public record OperatorEndpoint(
 
     /**
      * The route that returns the Raft configuration. With {@code ?stale}, the agent responds from
-     * its local view.
+     * its local view if the request is for its own datacenter.
      */
     public static final ServerRoute<OperatorEndpoint> RAFT_CONFIGURATION =
             ServerRoute.leaderQuery("GET", RAFT + "configuration", OperatorEndpoint::servers)

@@ -235,8 +235,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Checks that the caller may read the query, and returns the query. Its token is redacted
-     * unless the caller has {@code acl:write}.
+     * Returns the query, with its token redacted unless the caller has {@code acl:write}. For a
+     * named query or a template, first checks that the caller may read it.
      *
      * @param requestedName the query name or ID from the request. A permission error contains only
      *     this identifier, so it does not reveal a name that the caller does not already know.

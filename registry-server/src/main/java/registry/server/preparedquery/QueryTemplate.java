@@ -108,7 +108,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
      * Replaces every string in a JSON tree.
      *
      * @param path the location of {@code value}, such as {@code .Tags[0]}
-     * @param visitor maps a path and a string to the replacement
+     * @param visitor a function that takes a string's path and value, and returns the new value
      */
     private static JsonNode walk(String path, JsonNode value, BinaryOperator<String> visitor) {
         switch (value) {

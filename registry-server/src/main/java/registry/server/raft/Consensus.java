@@ -81,8 +81,8 @@ public interface Consensus extends AutoCloseable {
     /**
      * Returns an upper bound for the age of the local state, in milliseconds. The bound applies to
      * any state that is read after this call. The result is 0 on a leader that has heard from a
-     * quorum within one election timeout. It is {@link #NEVER} until this process has caught up
-     * with a leader.
+     * quorum within JRaft's lease timeout, which is slightly shorter than the election timeout. It
+     * is {@link #NEVER} until this process has caught up with a leader.
      */
     long lastContactMillis();
 
@@ -96,7 +96,10 @@ public interface Consensus extends AutoCloseable {
      */
     record PeerLevel(String raftId, Peer peer, OptionalInt level) {}
 
-    /** Returns all voters and learners, including this server, with their feature levels. */
+    /**
+     * Returns all voters and learners, including this server, with their feature levels. The list
+     * is empty until Raft has started on this server.
+     */
     default List<PeerLevel> featureLevels() {
         return List.of();
     }

@@ -8,9 +8,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  * timeout, their elections could interrupt each other indefinitely.
  *
  * <p>The timeout is multiplied by a factor between 1 and 16. The factor doubles after a failed
- * election, and when a term starts within 30 seconds of the previous one. A timer that fires late
- * raises the factor to at least 2. The factor is halved after every five seconds without any of
- * these events.
+ * election, and when a term starts within 30 seconds of the previous one. A timer that fires more
+ * than 200 ms late raises the factor to at least 2. The factor is halved after every five seconds
+ * without any of these events.
  *
  * <p>All timestamps are {@link System#nanoTime} values. This class is thread-safe.
  */

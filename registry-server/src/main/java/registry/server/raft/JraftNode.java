@@ -186,16 +186,16 @@ public final class JraftNode implements AutoCloseable {
      * method may block until there is room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command) {
-        // Reject the command if this leader is still applying entries of earlier terms. In that
-        // case, the command was validated against an outdated state. Also, the followers could
-        // apply the command long before the leader does.
+        // Reject the command if this leader is still applying entries of earlier terms, because the
+        // command was validated against an outdated state. Accepting the command would also let the
+        // followers apply it long before the leader does.
         if (closed || !hasAppliedEarlierTerms() || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
         int bytes = command.length;
         if (bytes > RaftConnections.MAX_COMMAND_BYTES) {
-            // The command would not fit into a frame, so the leader would retry its replication
-            // forever.
+            // The command would not fit into an RPC frame, so the leader would retry its
+            // replication forever.
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
         // Increment both counters before checking either limit, because decrementPending() always
@@ -319,7 +319,7 @@ public final class JraftNode implements AutoCloseable {
         long lastContact = lastContactMillis();
         stats.put("last_contact", lastContact == Consensus.NEVER ? "never" : lastContact + "ms");
         stats.put("last_log_index", String.valueOf(raftLog.getLastLogIndex()));
-        // An empty log continues the newest snapshot.
+        // If the log is empty, the term of the last entry comes from the newest snapshot.
         stats.put("last_log_term", String.valueOf(Math.max(raftLog.lastTerm(), snapshotTerm())));
         stats.put("first_log_index", String.valueOf(raftLog.getFirstLogIndex()));
         stats.put("last_snapshot_index", String.valueOf(snapshotIndex()));
@@ -398,9 +398,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot if an entry has been applied since the previous snapshot. JRaft must not be
-     * called without a new entry, because it would skip the snapshot but still truncate the log up
-     * to the previous snapshot.
+     * Takes a snapshot if an entry has been applied since the previous snapshot. Without a new
+     * entry, a snapshot must not be requested from JRaft. JRaft would skip the snapshot but still
+     * truncate the log up to the previous snapshot.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {

@@ -22,7 +22,7 @@ final class JraftOptions {
 
     /**
      * The maximum number of entries by which a learner may trail the leader when it is promoted.
-     * Also used as JRaft's catch-up margin.
+     * This value is also passed to JRaft as its {@code catchupMargin} option.
      */
     static final int CATCH_UP_MARGIN_ENTRIES = 1000;
 

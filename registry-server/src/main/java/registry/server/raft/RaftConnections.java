@@ -252,7 +252,7 @@ final class RaftConnections implements AutoCloseable {
         return connection == null ? OptionalInt.empty() : OptionalInt.of(connection.featureLevel());
     }
 
-    /** Returns whether the peer has an incoming connection to this server's RPC port. */
+    /** Returns whether the peer has an open connection to this server's RPC port. */
     boolean hasIncomingConnection(String raftId) {
         return transport.hasIncomingConnection(raftId);
     }

@@ -181,8 +181,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     }
 
     /**
-     * Deletes all snapshot files except the two given ones. Both have been verified or just
-     * written, so a damaged file never displaces a valid one.
+     * Deletes all snapshot files except the two given ones. Each of these two was either verified
+     * or written by this process, so a damaged file is never kept in place of a valid one.
      */
     private void prune(StoredSnapshot newer, @Nullable StoredSnapshot older) throws IOException {
         for (Path file : files(dir)) {
@@ -197,7 +197,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         private long bytes;
 
         /**
-         * Writes and syncs the state to a temporary file, and returns the file size in bytes. The
+         * Writes the state to a temporary file, syncs the file, and returns its size in bytes. The
          * snapshot takes effect in {@link #close()}.
          */
         long write(StateMachine.Snapshot state) throws IOException {

@@ -63,8 +63,8 @@ public final class EndpointRegistry {
     /**
      * Runs the handler of a write or a leader query.
      *
-     * @throws ApiException BAD_REQUEST if the route is unknown, FORBIDDEN if the caller lacks a
-     *     permission, or the handler's error
+     * @throws ApiException if the route is unknown, the request is invalid or too large, the caller
+     *     lacks a permission, or the handler fails
      */
     public ApiResponse handle(State state, Authorizer caller, ServerRequest request)
             throws InterruptedException {
@@ -115,9 +115,9 @@ public final class EndpointRegistry {
     }
 
     /**
-     * Rejects a write with a parameter that this server does not know, which a newer agent may
-     * send. If the parameter were ignored, the server would acknowledge a write that differs from
-     * the one requested.
+     * Rejects a write with a parameter that this server does not know. An agent of a newer version
+     * may send such a parameter. If the parameter were ignored, the server would acknowledge a
+     * write that differs from the one requested.
      */
     private static void rejectUnknownParams(ServerRequest request) {
         for (String param : request.params().keySet()) {

@@ -37,8 +37,8 @@ public final class FieldLimits {
     static final int MAX_TEXT_LENGTH = 1 << 20;
 
     /**
-     * The maximum total length of a service's tags, in characters. Every check of the service
-     * repeats the tags.
+     * The maximum total length of a service's tags, in characters. The limit is needed because
+     * every check of the service repeats the tags.
      */
     static final int MAX_TAGS_LENGTH = 128 << 10;
 

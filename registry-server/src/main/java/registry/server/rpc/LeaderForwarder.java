@@ -110,10 +110,10 @@ public final class LeaderForwarder extends RetryingServerClient {
      * Creates a forwarder and starts its health checks.
      *
      * @param local the server of this process
-     * @param transport connects to the other servers
+     * @param transport the transport that connects to the other servers
      * @param address this server's own address, as {@code local} reports it when it is the leader
      * @param datacenters the other datacenters
-     * @param routes resolves the route names in incoming requests
+     * @param routes the lookup that resolves the route names in incoming requests
      */
     public LeaderForwarder(
             ServerClient local,

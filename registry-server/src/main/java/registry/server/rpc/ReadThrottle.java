@@ -98,8 +98,8 @@ public final class ReadThrottle {
             }
             throw e;
         } finally {
-            // Disable aborts, because a streamed response continues to examine rows after this
-            // method returns. ThrottledBody throttles that remaining work.
+            // The read must not be aborted from now on. A streamed response continues to examine
+            // rows after this method returns, and ThrottledBody throttles that remaining work.
             throttle.mayAbort = false;
         }
     }

@@ -64,7 +64,8 @@ public final class RpcServer implements PeerConnection.Handler {
      *
      * @param local handles requests that another server has already forwarded
      * @param router handles all other requests
-     * @param self supplies this server's WAN member entry, or null on the LAN
+     * @param self supplies this server's WAN member entry, or supplies null if the handler serves
+     *     the LAN
      * @param datacenters the datacenters to which requests may be forwarded
      */
     RpcServer(
@@ -140,7 +141,8 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     private void dispatch(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
-        // A forwarded request bypasses routing, so only servers may set this flag.
+        // A request that is marked as forwarded is not routed to the leader again, so only servers
+        // may set this flag.
         if (frame.forwarded() && !request.connection().isFromServer()) {
             throw ApiException.badRequest("rpc: only servers may forward requests");
         }
@@ -198,9 +200,9 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     /**
-     * Prepends the sending agent's host to the request's client name and returns the result. A
-     * forwarded request is returned unchanged, because the forwarding server has already added the
-     * prefix.
+     * Returns the request with the sending agent's host prepended to {@link ServerRequest#client},
+     * so that {@link ReadThrottle} can limit reads per agent. A forwarded request is returned
+     * unchanged, because the forwarding server has already added the prefix.
      */
     private static ServerRequest withAgent(
             PeerConnection.Request request, RpcCodec.RpcRequest frame) {

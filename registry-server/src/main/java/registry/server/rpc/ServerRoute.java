@@ -20,8 +20,8 @@ import registry.server.state.State;
  * A route together with the endpoint method that handles it. Instances are immutable.
  *
  * <p>To add a route, create it with {@link #query}, {@link #leaderQuery} or {@link #write} and add
- * it to the endpoint's {@code ROUTES}. Every agent then serves it over HTTP if its path starts with
- * a slash. If Java code calls the route, also assign it to a public constant.
+ * it to the endpoint's {@code ROUTES}. If the path starts with a slash, every agent then serves the
+ * route over HTTP. If Java code calls the route, also assign it to a public constant.
  *
  * <p>A route lists the query parameters that its handler reads. Agents forward only the listed
  * parameters, so reading any other parameter throws an exception.
@@ -72,7 +72,10 @@ public final class ServerRoute<E> implements RpcRoute {
             return false;
         }
 
-        /** Returns the secret of a token that replaces the caller's, or "" to keep the caller's. */
+        /**
+         * Returns the secret of the ACL token to use for this query, or "" to use the caller's
+         * token.
+         */
         default String tokenOverride(State state, ServerRequest request) {
             return "";
         }
@@ -209,7 +212,10 @@ public final class ServerRoute<E> implements RpcRoute {
         return new ServerRoute<>(kind, method, path, params, flags, metric, handler, query);
     }
 
-    /** Returns the options of a request's route, or the defaults if it is not a declared query. */
+    /**
+     * Returns the query options of a request's route, or the default options if the route is not
+     * declared as a query.
+     */
     public static QueryOptions queryOptions(ServerRequest request) {
         return request.route() instanceof ServerRoute<?> route && route.query != null
                 ? route.query.options()

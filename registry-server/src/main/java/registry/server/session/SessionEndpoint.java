@@ -236,7 +236,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return id;
     }
 
-    /** Serves {@code /v1/session/info/ID}: a list that contains the session, or is empty. */
+    /**
+     * Serves {@code /v1/session/info/ID}: a list that contains the session, or an empty list if the
+     * session does not exist.
+     */
     public ReadPlan info(ServerRequest request) {
         String id = id(request);
         return sessions(all -> Stream.ofNullable(all.get(id)));

@@ -25,8 +25,8 @@ public final class SessionFeature implements Feature {
 
     @Override
     public List<TableSpec<?>> tables() {
-        // An application needs a new session to fail over, so new sessions are admitted within a
-        // small allowance even if the heap is full.
+        // Admit a limited number of new sessions even if the heap is full, because an application
+        // needs a new session to fail over.
         return List.of(
                 TableSpec.filtered(
                         SessionTable.SESSIONS,

@@ -101,8 +101,9 @@ public sealed interface SessionOp<R> extends Op<R> {
     }
 
     /**
-     * A command that restarts the TTL of every session, because a new leader cannot know which
-     * renewals failed to reach its predecessor. It returns the number of sessions with a TTL.
+     * A command that restarts the TTL of every session. A new leader proposes it, because renewals
+     * may have failed to reach the previous leader. The result is the number of sessions with a
+     * TTL.
      */
     record ResetTtls(long term) implements SessionOp<Integer> {
         @Override

@@ -2,7 +2,10 @@ package registry.server.state;
 
 import java.io.IOException;
 
-/** Signals that a snapshot requires a higher feature level than its reader accepts. */
+/**
+ * Signals that a snapshot requires a higher feature level than the maximum that was passed to
+ * {@link StateCodec#read}.
+ */
 public final class FeatureLevelException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -14,8 +14,8 @@ public final class Keys {
     public static final char END = '\0';
 
     /**
-     * The UTF-8 byte order, which differs from {@link String#compareTo} outside the Basic
-     * Multilingual Plane.
+     * A comparator that orders strings by their UTF-8 bytes. The order differs from that of {@link
+     * String#compareTo} for characters outside the Basic Multilingual Plane.
      */
     public static final Comparator<String> BYTES = Keys::compareBytes;
 

@@ -156,8 +156,8 @@ public final class StateCodec {
 
     /**
      * Interns the service ID, service name and service tags of a check. Before the snapshot was
-     * written, all checks of a service shared these values. If each check had its own copy after
-     * loading, the state might no longer fit in the heap.
+     * written, all checks of a service shared these values. Without interning, each loaded check
+     * would have its own copy, and the state might no longer fit in the heap.
      */
     @SuppressWarnings("unchecked")
     private static HealthCheck shareServiceFields(HealthCheck check, Map<Object, Object> shared) {

@@ -27,8 +27,9 @@ public final class StateStore {
     private boolean isReplaced;
 
     /**
-     * The estimated total size of all rows ever replaced or deleted. Only the state machine thread
-     * writes this field.
+     * The estimated total size of all rows ever replaced or deleted. Replacing or discarding the
+     * whole state counts as {@link #WHOLE_STATE_BYTES}. Only the state machine thread writes this
+     * field.
      */
     private volatile long replacedBytes;
 

@@ -16,8 +16,9 @@ import org.pcollections.PSortedMap;
 import org.pcollections.TreePMap;
 
 /**
- * The immutable rows of one table, by primary key and by each secondary index. A {@linkplain
- * #filtered filtered} view also records whether a read has skipped a hidden row.
+ * The immutable rows of one table. Rows can be looked up by primary key or through a secondary
+ * index. A {@linkplain #filtered filtered} view also records whether a read has skipped a hidden
+ * row.
  */
 public final class Table<R> {
     private final TableDef<R> def;
@@ -111,7 +112,9 @@ public final class Table<R> {
         return row == null || checkVisible(row) ? row : null;
     }
 
-    /** Returns all rows by primary key, in the table's order. */
+    /**
+     * Returns the rows by primary key, in the table's order. A filtered view omits its hidden rows.
+     */
     public PSortedMap<String, R> rows() {
         return visibleRows(rows);
     }

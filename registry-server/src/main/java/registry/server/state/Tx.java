@@ -62,8 +62,8 @@ public final class Tx implements StateView {
     /**
      * Creates a transaction.
      *
-     * @param index the index of the command. It is above the index of {@code before}, unless the
-     *     result of the transaction is never committed.
+     * @param index the index of the command. It must be greater than the index of {@code before} if
+     *     the transaction will be committed.
      * @param time the time of the command in milliseconds. The transaction uses the later of this
      *     value and the time of {@code before}.
      * @param wallClock the wall clock of the leader that proposed the command, or null if it is
@@ -170,8 +170,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Estimates the memory of a row. Every row counts as a fixed size, and a KV pair also counts
-     * the length of its value.
+     * Estimates the memory that a row uses, in bytes. The estimate is a fixed size, plus the length
+     * of the value if the row is a KV pair.
      */
     private static long bytesOf(@Nullable Object row) {
         return switch (row) {
@@ -222,8 +222,8 @@ public final class Tx implements StateView {
      * Replaces the rows of every restorable table with the rows of a snapshot.
      *
      * <p>If necessary, the index of this command is first raised above the index of the snapshot.
-     * Every scope of the restored state then receives this index, so clients never see an index
-     * repeat or decrease. All blocking queries are woken.
+     * The blocking query index of every scope in the restored state is then set to the command's
+     * index, so clients never see an index repeat or decrease. All blocking queries are woken.
      *
      * @param other a state written by {@link StateCodec}
      * @throws IOException if the snapshot is invalid or needs a higher feature level than the
@@ -302,7 +302,10 @@ public final class Tx implements StateView {
         return placed;
     }
 
-    /** Returns the paths whose blocking queries {@link StateWatches} wakes after the commit. */
+    /**
+     * Returns the paths that this transaction has changed. After the commit, {@link StateWatches}
+     * wakes the blocking queries that watch them.
+     */
     Set<String> paths() {
         return paths;
     }

@@ -42,8 +42,8 @@ public final class RowBackups implements AutoCloseable {
     private static final int HEADER_BYTES = 8;
 
     /**
-     * The file is compacted when it is larger than twice the size of its live rows plus this number
-     * of bytes.
+     * The extra space allowed before compaction. The file is compacted when it exceeds twice the
+     * size of its live rows by more than this number of bytes.
      */
     private static final long COMPACTION_SLACK_BYTES = 1 << 20;
 

@@ -39,7 +39,10 @@ public record TxnEndpoint(
         RequestLimits limits,
         boolean keyListPolicy) {
 
-    /** The internal route that applies the {@link Txn} in the body, which must contain a write. */
+    /**
+     * The internal route that applies the {@link Txn} in the request body. The transaction must
+     * contain at least one write operation.
+     */
     public static final ServerRoute<TxnEndpoint> APPLY =
             ServerRoute.write("PUT", "Txn.Apply", TxnEndpoint::write).timedAs("txn.apply");
 
@@ -50,7 +53,7 @@ public record TxnEndpoint(
 
     public static final List<ServerRoute<TxnEndpoint>> ROUTES = List.of(APPLY, READ);
 
-    /** The limit on the estimated response size of a transaction that contains a write. */
+    /** The limit on the estimated response size of a transaction with both writes and KV reads. */
     private static final long MAX_RESULT_BYTES = 1 << 20;
 
     private static final long ROW_OVERHEAD_BYTES = 200;

@@ -19,8 +19,8 @@ import registry.server.state.ResultType;
 import registry.server.state.State;
 
 /**
- * The feature that records the feature level of each server in the replicated state. {@link
- * FeatureLevelGate} uses the recorded levels for servers that are unreachable.
+ * The feature that records the feature level of each server in the replicated state. If a server is
+ * unreachable, {@link FeatureLevelGate} uses its recorded level.
  */
 public final class UpgradeFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(UpgradeFeature.class);

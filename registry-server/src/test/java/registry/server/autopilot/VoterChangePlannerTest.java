@@ -111,7 +111,7 @@ class VoterChangePlannerTest {
 
         /**
          * Returns the planned changes. Gossip reports the learners, the responsive voters and the
-         * {@code returned} servers as alive, and all other voters as failed.
+         * voters listed in {@code returned} as alive. It reports all other voters as failed.
          */
         List<MemberChange> next(String... returned) {
             List<VoterChangePlanner.Candidate> members = new ArrayList<>();

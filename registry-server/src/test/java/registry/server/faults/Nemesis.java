@@ -16,7 +16,7 @@ import registry.server.faults.FaultyNetwork.LinkCondition;
 
 /** A fault injector that applies randomly chosen faults to a cluster. */
 final class Nemesis {
-    /** A type of fault, or an action that recovers from one. */
+    /** A type of fault, or an action that ends a fault. */
     enum Fault {
         LOSSY_NETWORK,
         PARTITION,

@@ -72,8 +72,8 @@ final class SampleValues {
             throw new IllegalArgumentException("add a sample value for " + type.getName());
         }
         Object[] values = new Object[components.length];
-        // Assign seed values only to the fields that exist at this feature level. This way, adding
-        // a field at a higher level does not change the samples of lower levels.
+        // Number only the fields that exist at this feature level. The numbers seed the sample
+        // values, which must not change when a field is added at a higher level.
         int number = 0;
         for (int i = 0; i < values.length; i++) {
             SinceLevel since = components[i].getAnnotation(SinceLevel.class);

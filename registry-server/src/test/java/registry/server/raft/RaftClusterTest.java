@@ -244,8 +244,9 @@ class RaftClusterTest {
     }
 
     /**
-     * A new server must catch up as a learner before it is promoted. JRaft aborts the addition of a
-     * voter that cannot catch up quickly, and commits would have to wait for that voter.
+     * A new server must catch up as a learner before it is promoted. If the server were added
+     * directly as a voter, JRaft would abort the change unless the server caught up quickly. A
+     * lagging voter could also delay commits.
      */
     @Test
     void learnerIsReadyForPromotionAfterCatchingUp() throws Exception {

@@ -534,7 +534,7 @@ class LeaderForwarderTest {
         return leader.callAsync(get(key, 0, Consistency.DEFAULT)).join().index();
     }
 
-    /** A check-and-set that was applied twice would return false the second time. */
+    /** The test uses check-and-set writes, which would return false if they were applied twice. */
     @Test
     void appliesWriteOnceWhenResponseIsLost() throws Exception {
         var lossy = new LossyServer();

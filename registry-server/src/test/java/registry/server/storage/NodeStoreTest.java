@@ -43,8 +43,8 @@ class NodeStoreTest {
     }
 
     /**
-     * The damage must be detected even without the {@code synced} marker file. That file is not
-     * synced, so a power failure can lose it.
+     * A missing column family must be detected even without the {@code synced} marker file. The
+     * marker is written without an fsync, so a power failure can lose it.
      */
     @Test
     void rejectsNonEmptyDatabaseWithMissingColumnFamilies() throws Exception {

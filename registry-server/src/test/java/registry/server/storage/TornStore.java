@@ -126,8 +126,8 @@ public final class TornStore extends NodeStore {
     }
 
     /**
-     * Records the current size of all WAL files, because a synced write makes all earlier writes
-     * durable.
+     * Records that each WAL file is durable up to its current size. This holds after a synced
+     * write, which also makes all earlier writes durable.
      */
     private void rememberSynced() throws IOException {
         try (var files = Files.newDirectoryStream(database, "[0-9]*.log")) {

@@ -90,8 +90,8 @@ final class GossipSocket extends Socket {
         if (isClosed()) {
             sockets.encrypted.remove(this);
         }
-        // Removing a key closes only the sockets that are in sockets.encrypted. Check the key
-        // after adding this socket to that set, in case the key was removed during the handshake.
+        // When a key is removed, only the sockets in sockets.encrypted are closed. This socket was
+        // not in that set during the handshake, so check that its key is still installed.
         if (!sockets.keyring().contains(key)) {
             throw new HandshakeRejectedException("the gossip key was removed during the handshake");
         }

@@ -33,8 +33,8 @@ public final class GossipSockets extends DefaultSocketFactory {
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * The delay between removing a key and closing its connections, so that messages in transit,
-     * such as the response to the removal, can still arrive.
+     * The delay between removing a key and closing the connections that use it, so that messages in
+     * transit, such as the response to the removal, can still arrive.
      */
     private static final Duration KEY_REMOVAL_GRACE_PERIOD = Duration.ofMillis(300);
 

@@ -28,8 +28,8 @@ import registry.common.limit.FairScheduler;
  */
 final class FairEndPoint extends SocketChannelEndPoint {
     /**
-     * The maximum length of a turn. After this time, the connection stops reading until the
-     * selector selects it again.
+     * The maximum length of a turn, which is the period in which one connection may keep reading.
+     * When the turn ends, the connection stops reading until the selector selects it again.
      */
     private static final long MAX_TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -101,9 +101,9 @@ final class FairEndPoint extends SocketChannelEndPoint {
     }
 
     /**
-     * Reads from the socket. If the connection's turn has ended, this method returns 0 as if no
-     * input were available. Jetty then stops reading and waits for the selector, which lets other
-     * connections run.
+     * Reads from the socket. If the connection has used up its time slice, this method returns 0 as
+     * if no input were available. Jetty then stops reading and waits for the selector, which lets
+     * other connections run.
      */
     @Override
     public int fill(ByteBuffer buffer) throws IOException {

@@ -24,7 +24,7 @@ final class RoundRobinQueue {
 
     private final Executor selector;
 
-    /** The pending tasks by client. The first client is next. */
+    /** The pending tasks by client. The next task to run is taken from the first client. */
     @GuardedBy("this")
     private final SequencedMap<Object, Queue<Runnable>> pending = new LinkedHashMap<>();
 

@@ -50,7 +50,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     private static final List<String> STATES =
             List.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL, MAINTENANCE);
 
-    /** The aggregated health of a service and the checks that determine it. */
+    /** A service together with its checks and their aggregated status. */
     record ServiceHealth(
             String aggregatedStatus, @Nullable AgentService service, @Nullable JsonNode checks) {}
 

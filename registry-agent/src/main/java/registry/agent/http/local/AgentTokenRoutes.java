@@ -23,8 +23,8 @@ import registry.rpc.acl.Resource;
 import registry.server.acl.AclEndpoint;
 
 /**
- * The endpoints that set this agent's ACL tokens, compatible with Consul 1.9.8, and the endpoint
- * that lists recent ACL denials.
+ * The endpoints that set this agent's ACL tokens and list recent ACL denials. The token endpoints
+ * are compatible with Consul 1.9.8.
  */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     void addTo(RouteTable.Builder table) {
@@ -38,8 +38,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
-        // Reject the request if ACLs are disabled. This query throws in that case, and its result
-        // is not needed.
+        // This query only checks that ACLs are enabled. If they are disabled, it throws an
+        // exception that rejects the request.
         query(AclEndpoint.GRANT);
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {

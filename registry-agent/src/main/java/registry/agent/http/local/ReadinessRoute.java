@@ -10,11 +10,12 @@ import registry.rpc.Freshness;
 import registry.rpc.ServerClient;
 
 /**
- * Serves {@code GET /v1/agent/ready} for readiness probes. It needs no token and reads only local
- * state, so it never waits for another host.
+ * Serves {@code GET /v1/agent/ready} for readiness probes. The route needs no token and reads only
+ * local state, so it never waits for another host.
  *
- * <p>A rolling restart stops the next server as soon as this one is ready. To preserve the quorum,
- * a server is therefore ready only when it is a voter and has caught up with the leader.
+ * <p>A rolling restart stops the next server as soon as the restarted server is ready. To preserve
+ * the quorum, a server is therefore ready only when it is a voter and has caught up with the
+ * leader.
  *
  * @param rpcAddress the advertised RPC address of this server as {@code ip:port}; empty on a client
  *     agent

@@ -363,8 +363,8 @@ public final class AclCache {
         }
 
         /**
-         * Keeps the token's permissions up to date. Stops when the token becomes idle, is evicted
-         * or deleted, or cannot be resolved.
+         * Keeps the token's permissions up to date. Stops when the token becomes idle, is evicted,
+         * or is dropped by {@link #handleRefreshFailure}.
          */
         private void refreshLoop() {
             long index = 0;

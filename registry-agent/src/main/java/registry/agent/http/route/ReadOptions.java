@@ -35,8 +35,8 @@ public record ReadOptions(
     /**
      * Parses the options of a request.
      *
-     * @param discovery whether this is a catalog or health read. Such a read defaults to stale mode
-     *     if {@code discovery_max_stale} is set.
+     * @param discovery whether this is a catalog, health or prepared query read. Such a read
+     *     defaults to stale mode if {@code discovery_max_stale} is set.
      * @throws ApiException BAD_REQUEST with Consul's message if parameters are invalid or conflict
      */
     public static ReadOptions of(ApiRequest request, Queries config, boolean discovery) {

@@ -62,7 +62,8 @@ public final class UrlCodec {
     }
 
     public static boolean isPrintable(String text) {
-        // Nearly all paths are ASCII, for which a loop is several times faster than the pattern.
+        // Nearly all paths are ASCII. For those paths, a loop is several times faster than the
+        // regular expression.
         for (int i = 0; i < text.length(); i++) {
             if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
                 return PRINTABLE.matcher(text).matches();

@@ -52,7 +52,7 @@ class EventRoutesTest {
     }
 
     /**
-     * With a backtracking regex engine, the first pattern would occupy a CPU core on every server
+     * With a backtracking regex engine, the first pattern would occupy a CPU core on every agent
      * indefinitely.
      */
     @Test

@@ -32,16 +32,16 @@ final class FailureHistory {
     private final Map<String, List<Period>> periods = new HashMap<>();
 
     /**
-     * Finds the periods in which checks were not passing. The changes must be ordered from oldest
-     * to newest.
+     * Finds the periods in which checks were not passing. A period that has not ended yet is
+     * omitted. The changes must be ordered from oldest to newest.
      */
     FailureHistory(Collection<HealthChange> changes) {
         Map<String, Map<String, HealthChange>> lastChangesByOwner = new HashMap<>();
         for (HealthChange change : changes) {
             String owner = ownerKey(change.node(), change.serviceId());
             if (removesInstanceOrNode(change)) {
-                // Forget the owner's checks. They were removed along with the instance or node, but
-                // the history does not record their removal separately.
+                // Forget the checks of the removed instance or node. These checks were removed as
+                // well, but the history does not record their removal separately.
                 lastChangesByOwner.remove(owner);
             } else if (!change.checkId().isEmpty()) {
                 HealthChange previous =

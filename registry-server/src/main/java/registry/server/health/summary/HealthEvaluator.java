@@ -66,7 +66,10 @@ final class HealthEvaluator {
 
     private static final Duration FLAP_WINDOW = Duration.ofMinutes(1);
 
-    /** A service is down if at least this percentage of its requests fail in HAProxy. */
+    /**
+     * A service is down if any HAProxy reports that at least this percentage of its requests to the
+     * service fail.
+     */
     static final int DOWN_FAILURE_PERCENT = 90;
 
     /**

@@ -76,7 +76,8 @@ final class HealthMessages {
     /**
      * Returns the headline of the summary. If the most severe problem concerns a service, the
      * headline names all services that are in the same state. Otherwise, the headline is the
-     * message of that problem, or states that no problems were found.
+     * message of that problem. If there are no problems, the headline reports that, or that no
+     * services are registered.
      *
      * @param problems sorted from most to least severe
      * @param complete false if ACLs hid some of the data from the caller

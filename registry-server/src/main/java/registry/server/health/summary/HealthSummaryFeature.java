@@ -9,7 +9,7 @@ import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
 import registry.server.feature.ServerContext;
 
-/** The health summary of the cluster. */
+/** The feature that provides the health summary of the cluster. */
 public final class HealthSummaryFeature implements Feature {
 
     @Override

@@ -20,8 +20,8 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.Peer;
 
 /**
- * The problems that agents report through gossip for the health summary: expiring certificates,
- * failed registrations, and warnings about their hosts.
+ * The problems that agents report through gossip: expiring certificates, failed registrations, and
+ * host warnings. They are listed in the health summary.
  */
 final class MemberFindings {
     /**
@@ -81,7 +81,7 @@ final class MemberFindings {
 
     /**
      * Parses a certificate's validity period, which a member publishes in the form START/END.
-     * Returns an empty stream if the period is missing or malformed.
+     * Returns an empty stream if the period is missing or contains an invalid time.
      */
     private static Stream<Expiry> expiry(Peer member, String fact) {
         String[] times = member.facts().getOrDefault(fact, "").split("/", 2);
