@@ -327,7 +327,10 @@ final class RollingReplacementIT {
                                                     "/v1/health/summary",
                                                     "")
                                             .text())
-                            .contains("\"Message\":\"Cluster is healthy\"");
+                            .contains("\"Message\":\"Cluster is healthy\"")
+                            // A replaced server is a learner at first. The next server may be
+                            // killed only after that learner has become a voter.
+                            .contains("\"FailureTolerance\":1");
                     assertThat(cluster.clients())
                             .allMatch(client -> load.hasSeen(client.name(), since));
                 });

@@ -4,20 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.raft.Consensus;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 import registry.server.state.Tx;
@@ -99,83 +93,5 @@ class AutopilotHealthMonitorTest {
                 .extracting(AutopilotHealth.ServerHealth::name)
                 .containsExactly(stalled);
         assertThat(autopilot.health().failureTolerance()).isZero();
-    }
-
-    /** A fake cluster of three voters in which the first is the leader. */
-    private static final class FakeConsensus implements Consensus {
-        final List<String> unresponsive = new ArrayList<>();
-        AutopilotConfig configured = AutopilotConfig.DEFAULT;
-
-        @Override
-        public List<FollowerProgress> progress() {
-            List<FollowerProgress> progress = new ArrayList<>();
-            for (Peer peer : peers()) {
-                boolean responsive = !unresponsive.contains(peer.node());
-                progress.add(new FollowerProgress(peer.node(), peer, responsive, 10, 1, 100));
-            }
-            return progress;
-        }
-
-        @Override
-        public List<Peer> peers() {
-            List<Peer> peers = new ArrayList<>();
-            for (String name : List.of("s1", "s2", "s3")) {
-                peers.add(new Peer(name, name, "10.0.0.1:8300", name.equals("s1"), true));
-            }
-            return peers;
-        }
-
-        @Override
-        public void configure(AutopilotConfig config) {
-            configured = config;
-        }
-
-        @Override
-        public void removeVoter(String raftId) {
-            throw ApiException.rejected("not supported in this test");
-        }
-
-        @Override
-        public void transferLeadership(String id) {
-            throw ApiException.rejected("not supported in this test");
-        }
-
-        @Override
-        public CompletableFuture<Object> propose(byte[] command) {
-            throw new IllegalStateException("not supported in this test");
-        }
-
-        @Override
-        public CompletableFuture<Void> readIndex() {
-            return CompletableFuture.completedFuture(null);
-        }
-
-        @Override
-        public boolean isReadyLeader() {
-            return true;
-        }
-
-        @Override
-        public String leaderId() {
-            return "s1";
-        }
-
-        @Override
-        public String leaderAddress() {
-            return "10.0.0.1:8300";
-        }
-
-        @Override
-        public long lastContactMillis() {
-            return 0;
-        }
-
-        @Override
-        public SortedMap<String, String> stats() {
-            return new TreeMap<>();
-        }
-
-        @Override
-        public void close() {}
     }
 }

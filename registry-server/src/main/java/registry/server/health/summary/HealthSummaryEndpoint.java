@@ -9,10 +9,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -83,8 +83,9 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private final Thread thread =
             Thread.ofVirtual().name("health-summary").unstarted(this::monitor);
 
-    /** The voters that gossip does not list as alive, by name. Written only by {@link #thread}. */
-    private volatile SortedMap<String, Absent> missingVoters = new TreeMap<>();
+    /** The voters that gossip did not list as alive when it was last checked, by name. */
+    private final AtomicReference<Map<String, Absent>> lastMissingVoters =
+            new AtomicReference<>(Map.of());
 
     /**
      * The time at which this server first evaluated the cluster's health after becoming the leader,
@@ -207,10 +208,13 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      * Returns the status of the voters. The leader combines gossip with Autopilot's health data;
      * other servers have only gossip.
      */
-    private Servers servers() {
+    Servers servers() {
+        // Do not wait for the background thread. An operator who replaces servers one at a time
+        // must not see a healthy cluster after gossip has noticed that a voter is gone.
+        Map<String, Absent> missingVoters = lastMissingVoters.updateAndGet(this::findMissingVoters);
         boolean isLeader = consensus.isReadyLeader();
-        var unavailable = new TreeMap<>(isLeader ? new TreeMap<>() : missingVoters);
-        SortedSet<String> disconnected = disconnected();
+        var unavailable = new TreeMap<String, Absent>(isLeader ? Map.of() : missingVoters);
+        SortedSet<String> disconnected = disconnected(missingVoters.keySet());
         int voters = (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
         if (isLeader) {
             Instant graceCutoff = clock.instant().minus(UNHEALTHY_GRACE_PERIOD);
@@ -238,10 +242,10 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     }
 
     /** Returns the addresses of the live voters to which this server has no connection. */
-    private SortedSet<String> disconnected() {
+    private SortedSet<String> disconnected(Set<String> missingVoters) {
         Set<String> unreached = consensus.unreachableVoters();
         return consensus.peers().stream()
-                .filter(peer -> !missingVoters.containsKey(peer.node()))
+                .filter(peer -> !missingVoters.contains(peer.node()))
                 .map(Consensus.Peer::address)
                 .filter(unreached::contains)
                 .collect(Collectors.toCollection(TreeSet::new));
@@ -258,7 +262,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             if (Thread.currentThread().isInterrupted()) {
                 return;
             }
-            updateMissingVoters();
+            lastMissingVoters.updateAndGet(this::findMissingVoters);
             Instant now = clock.instant();
             State state = store.current();
             unchangedPolls = state.index() == lastIndex ? unchangedPolls + 1 : 0;
@@ -295,7 +299,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         }
     }
 
-    private void updateMissingVoters() {
+    private Map<String, Absent> findMissingVoters(Map<String, Absent> previouslyMissing) {
         Map<String, String> alive =
                 members.all().stream()
                         .filter(member -> member.state() == MembershipView.State.ALIVE)
@@ -307,8 +311,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         var current = new TreeMap<String, Absent>();
         for (Consensus.Peer peer : consensus.peers()) {
             if (peer.voter() && !alive.containsKey(peer.id())) {
-                String name = peer.node().isEmpty() ? peer.address() : peer.node();
-                Absent previous = missingVoters.get(name);
+                String name = displayName(peer);
+                Absent previous = previouslyMissing.get(name);
                 boolean nameIsAlive = alive.containsValue(name);
                 Instant since = previous == null ? clock.instant() : previous.since();
                 current.put(
@@ -316,7 +320,18 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                         new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));
             }
         }
-        missingVoters = current;
+        return current;
+    }
+
+    /**
+     * Returns the voter's node name, or else its address or ID. A new server may know a voter only
+     * by its ID until it has copied the cluster's data.
+     */
+    private static String displayName(Consensus.Peer peer) {
+        if (!peer.node().isEmpty()) {
+            return peer.node();
+        }
+        return peer.address().isEmpty() ? peer.id() : peer.address();
     }
 
     @Override
