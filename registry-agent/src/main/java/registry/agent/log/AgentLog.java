@@ -332,9 +332,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * A filter that drops the errors that JRaft logs when a new leader cannot connect to a peer.
-     * These errors are expected in every failover, because the previous leader is down. At trace
-     * level, the filter lets them through.
+     * A filter that drops the errors that JRaft logs when a leader has no connection to a peer.
+     * These errors are expected in every failover, because the previous leader is down, and when a
+     * server is added before the leader has connected to it. At trace level, the filter lets them
+     * through.
      */
     private static final class FailoverFilter extends TurboFilter {
         @Override
@@ -350,7 +351,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                             && format != null
                             && logger.getName().startsWith(RAFT)
                             && (format.startsWith("Fail to add a replicator")
-                                    || format.startsWith("Fail to add a learner replicator"));
+                                    || format.startsWith("Fail to add a learner replicator")
+                                    || format.contains("start the learner replicator failed"));
             return isExpected && !logger.isDebugEnabled() ? FilterReply.DENY : FilterReply.NEUTRAL;
         }
     }
