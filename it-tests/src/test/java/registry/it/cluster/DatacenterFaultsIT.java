@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
@@ -63,15 +64,14 @@ final class DatacenterFaultsIT {
                 try {
                     Response response = send(from, method, path);
                     failure = response.status() == 200 ? "" : response.text();
-                    Thread.sleep(REQUEST_INTERVAL);
                 } catch (IOException e) {
                     failure = e.toString();
                 } catch (InterruptedException e) {
                     return;
                 }
-                long millis =
-                        (System.nanoTime() - startNanos) / 1_000_000 - REQUEST_INTERVAL.toMillis();
+                long millis = (System.nanoTime() - startNanos) / 1_000_000;
                 results.add(new RequestResult(method, startNanos, millis, failure));
+                LockSupport.parkNanos(REQUEST_INTERVAL.toNanos());
             }
         }
 
