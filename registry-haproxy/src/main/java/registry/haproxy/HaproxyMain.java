@@ -39,6 +39,8 @@ public final class HaproxyMain {
                     "check", CheckCommand::run,
                     "status", StatusCommand::run);
 
+    private static final Map<String, String> ALIASES = Map.of("dry", "dry-run");
+
     private HaproxyMain() {}
 
     public static void main(String[] args) {
@@ -59,6 +61,7 @@ public final class HaproxyMain {
 
     public static int execute(String... args) {
         String name = args.length == 0 ? "" : args[0];
+        name = ALIASES.getOrDefault(name, name);
         Action action = ACTIONS.get(name);
         if (action == null) {
             boolean helpRequested = List.of("-h", "-help", "--help").contains(name);

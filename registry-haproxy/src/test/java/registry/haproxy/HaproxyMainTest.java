@@ -53,6 +53,7 @@ class HaproxyMainTest {
         assertThat(execute("check")).isZero();
         assertThat(HaproxyMain.execute("check", "-schema")).isZero();
         assertThat(execute("dry-run")).isZero();
+        assertThat(execute("dry")).isZero();
         assertThat(execute("status")).isEqualTo(1);
         assertThat(execute("nonsense")).isEqualTo(2);
         assertThat(HaproxyMain.execute()).isEqualTo(2);
