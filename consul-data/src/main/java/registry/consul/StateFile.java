@@ -30,8 +30,7 @@ final class StateFile {
         try {
             JsonNode header = MsgpackDecoder.read(in, false);
             if (!header.has("LastIndex")) {
-                throw new IOException(
-                        "not a Consul snapshot: state.bin has no LastIndex header");
+                throw new IOException("not a Consul snapshot: state.bin has no LastIndex header");
             }
             while (in.hasNext()) {
                 rowOffset = in.getTotalReadBytes();

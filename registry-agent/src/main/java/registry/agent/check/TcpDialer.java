@@ -157,8 +157,8 @@ final class TcpDialer {
      * Verifies that the check may reach a host through a proxy. A name that cannot be resolved
      * locally is allowed, because the proxy resolves it.
      *
-     * @throws IOException if the check runs in restricted mode and all addresses of the host
-     *     are blocked
+     * @throws IOException if the check runs in restricted mode and all addresses of the host are
+     *     blocked
      */
     static void checkAllowed(String host, Duration timeout)
             throws IOException, InterruptedException {

@@ -45,9 +45,7 @@ public final class ConfigLoader {
     private final Map<String, Sourced<CheckDefinition>> checks = new LinkedHashMap<>();
     private final List<WatchDefinition> watches = new ArrayList<>();
 
-    /**
-     * The report that collects all errors, or null if the loader should throw the first error.
-     */
+    /** The report that collects all errors, or null if the loader should throw the first error. */
     private @Nullable Report report;
 
     /**

@@ -20,8 +20,8 @@ import org.xbill.DNS.Type;
 import registry.agent.config.AgentConfig;
 
 /**
- * The size limits for one DNS response, and the encoder that truncates the response to fit them.
- * A truncated response may have the TC flag, which makes the client retry over TCP.
+ * The size limits for one DNS response, and the encoder that truncates the response to fit them. A
+ * truncated response may have the TC flag, which makes the client retry over TCP.
  *
  * @param maxBytes the maximum size of the message
  * @param maxAnswers the maximum number of records in the answer section

@@ -78,8 +78,8 @@ import registry.haproxy.runtime.Statistics;
  * <p>A full pass runs about once a second, and less often while nothing changes. An exception does
  * not stop the loop: it is reported as a problem, and the next pass retries.
  *
- * <p>All state is confined to the thread that calls {@link #run}. While that method runs,
- * other threads may call only {@link #wake} and {@link #updateConfig}.
+ * <p>All state is confined to the thread that calls {@link #run}. While that method runs, other
+ * threads may call only {@link #wake} and {@link #updateConfig}.
  */
 public final class Reconciler implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);

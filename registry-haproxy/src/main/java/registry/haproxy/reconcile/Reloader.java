@@ -146,9 +146,9 @@ public final class Reloader {
 
     /**
      * Writes the files for an HAProxy that is not running. If the instances of some services are
-     * still unknown, an existing configuration file is kept if it has the same version as
-     * {@code config}. The existing file is also kept if the new configuration is rejected, or if
-     * HAProxy may still be loading a pending reload.
+     * still unknown, an existing configuration file is kept if it has the same version as {@code
+     * config}. The existing file is also kept if the new configuration is rejected, or if HAProxy
+     * may still be loading a pending reload.
      *
      * @param complete whether the instances of all services are known
      */

@@ -244,7 +244,8 @@ class PublishedServicesTest {
             listed.put("n" + number, Set.of("public"));
         }
         assertThat(withPublished(listed).unpublishedServices())
-                .containsExactly("n1000: the publish rule for the tag public has reached its limit of 1000 services");
+                .containsExactly(
+                        "n1000: the publish rule for the tag public has reached its limit of 1000 services");
     }
 
     @Test

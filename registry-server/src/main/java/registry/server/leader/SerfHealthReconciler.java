@@ -398,9 +398,9 @@ public final class SerfHealthReconciler {
      * Probes a node that is unknown to gossip, and marks it critical once the probes have failed
      * for long enough. The node is not probed if {@code isNew} is true and the node has no node ID.
      *
-     * @param isNew whether the node became unknown to gossip within the last
-     *     {@code AGENTLESS_GRACE_PERIOD}. False if the node was already unknown when this leader's
-     *     term began.
+     * @param isNew whether the node became unknown to gossip within the last {@code
+     *     AGENTLESS_GRACE_PERIOD}. False if the node was already unknown when this leader's term
+     *     began.
      */
     private void probeUnknown(String name, boolean isNew) {
         Node node = nodeUnlessCritical(name);

@@ -227,8 +227,8 @@ public record RaftMembers(
     }
 
     /**
-     * Returns whether this server is the leader and a quorum has responded within the last
-     * {@code STEP_DOWN_TIMEOUT_FACTOR} election timeouts.
+     * Returns whether this server is the leader and a quorum has responded within the last {@code
+     * STEP_DOWN_TIMEOUT_FACTOR} election timeouts.
      *
      * <p>This condition is weaker than holding the {@linkplain #holdsLease lease}. On a slow link,
      * responses may arrive too late to renew the lease. A leader in that situation still commits
