@@ -159,6 +159,8 @@ class ExtremeValuesTest {
                     entry("HealthCheckDefinition.TTL", strings("10s")),
                     entry("NodeChecks", List.of("[]")),
                     entry("ServiceChecks", List.of()),
+                    // Query names must be unique. A query without a name can always be created.
+                    entry("PreparedQuery.Name", strings("", "a", "b")),
                     entry("PreparedQuery.Session", List.of()),
                     entry("Template.Type", strings("", "name_prefix_match")),
                     entry("SecretID", List.of()),
