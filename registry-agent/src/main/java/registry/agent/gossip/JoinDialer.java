@@ -3,9 +3,12 @@ package registry.agent.gossip;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
+import java.net.NoRouteToHostException;
+import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.api.ApiException;
 import registry.common.net.HostPort;
@@ -63,7 +66,12 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
             throw new IOException("Failed to join " + host + ": " + e.getMessage(), e);
         } catch (IOException e) {
             String reason =
-                    e instanceof ConnectException ? "connect: connection refused" : "i/o timeout";
+                    switch (e) {
+                        case ConnectException _ -> "connect: connection refused";
+                        case NoRouteToHostException _ -> "connect: no route to host";
+                        case SocketTimeoutException _ -> "i/o timeout";
+                        default -> Objects.requireNonNullElse(e.getMessage(), e.toString());
+                    };
             throw new IOException(
                     "Failed to join %s: dial tcp %s: %s"
                             .formatted(host, IpAddresses.withPort(host, target.getPort()), reason),

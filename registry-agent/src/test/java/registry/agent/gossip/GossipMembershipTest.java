@@ -68,7 +68,8 @@ class GossipMembershipTest {
             alone.onFatal(reason::complete);
             reason.get(20, TimeUnit.SECONDS);
         } catch (IOException e) {
-            // On a slow host, the attempts can be exhausted before startup is complete.
+            // On a slow host, the last join attempt can fail before startup is complete. In that
+            // case, start() throws the error instead of reporting it through onFatal.
             reason.complete(e.getMessage());
         }
 
@@ -83,6 +84,23 @@ class GossipMembershipTest {
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining("ports.serf_lan: listen tcp 127.0.0.1:" + port)
                     .hasMessageContaining("in use");
+        }
+    }
+
+    @Test
+    void joinExplainsThatAddressIsNotGossipPort() throws IOException {
+        try (var alone = start(node("n1", freePort()));
+                var web = new ServerSocket(0, 1, LOOPBACK)) {
+            Thread.startVirtualThread(() -> {
+                try (var connection = web.accept()) {
+                    connection.getOutputStream().write('H'); // The start of an HTTP response.
+                    connection.getInputStream().readAllBytes();
+                } catch (IOException e) {
+                    // The assertion below fails if the reply was not sent.
+                }
+            });
+            assertThatThrownBy(() -> alone.join(List.of("127.0.0.1:" + web.getLocalPort())))
+                    .hasMessageContaining("check that the address is a gossip port");
         }
     }
 
