@@ -322,7 +322,7 @@ final class AgentConnection implements AutoCloseable {
     }
 
     private String advice(Response response) {
-        if (response.text().contains("ACL not found")) {
+        if (response.text().strip().equals("ACL not found")) {
             return "\nThe token does not exist. It may have been deleted or may have expired.";
         }
         if (response.text().contains("reset index")) {
