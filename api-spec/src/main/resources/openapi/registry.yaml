@@ -3781,7 +3781,7 @@ components:
         text/plain:
           schema: {type: string}
     AclForbidden:
-      description: The token is unknown or lacks a required permission.
+      description: The token is unknown, or it lacks a permission that the endpoint requires. Endpoints that filter their results omit unreadable items instead of denying the request.
       content:
         text/plain:
           schema: {type: string}

@@ -184,7 +184,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         if (parts == null) {
             log.error(
                     "skipping a Consul write that spans several Raft log entries, because its "
-                            + "first entry is missing from the log after the snapshot: index={}",
+                            + "first entry is not among the entries that follow the snapshot: "
+                            + "index={}",
                     entry.index());
             return;
         }

@@ -148,7 +148,7 @@ final class SnapshotImporter {
         for (KvPair pair : pairs) {
             boolean held = pair.session() == null || sessions.contains(pair.session());
             if (!held) {
-                ImportReport.count(skipped, "locks of skipped sessions");
+                ImportReport.count(skipped, "locks whose session was not imported");
             }
             state.put(KvTable.PAIRS, held ? pair : pair.released(pair.modifyIndex()));
         }

@@ -42,10 +42,12 @@ final class StateFile {
                 visitor.row(type, value, in.getTotalReadBytes() - rowOffset);
             }
         } catch (MessageInsufficientBufferException e) {
-            throw new EOFException("state.bin is truncated in the row at byte " + rowOffset);
+            throw new EOFException(
+                    "state.bin is truncated in the row starting at byte " + rowOffset);
         } catch (MessagePackException e) {
             throw new IOException(
-                    "state.bin has invalid MessagePack in the row at byte " + rowOffset, e);
+                    "state.bin has invalid MessagePack in the row starting at byte " + rowOffset,
+                    e);
         }
     }
 }

@@ -28,9 +28,9 @@ final class SecurityReport {
             if (aclEnabled && !keyring.isStrict()) {
                 log.warn(
                         "this server does not enforce gossip encryption, so other agents "
-                                + "need a token to register their nodes; either set "
-                                + "acl.tokens.agent on each agent, or set encrypt with both "
-                                + "encrypt_verify_incoming and encrypt_verify_outgoing enabled");
+                                + "need an ACL token to register their nodes. Either set "
+                                + "acl.tokens.agent on each agent, or set encrypt and enable "
+                                + "both encrypt_verify_incoming and encrypt_verify_outgoing");
             }
         }
         if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
@@ -65,7 +65,7 @@ final class SecurityReport {
         if (!deniesByDefault && admission.roleWithoutCertificate(Port.RPC, false) == Role.CLIENT) {
             log.warn(
                     "auto_encrypt.allow_tls lets unauthenticated peers read and write all "
-                            + "data; require a gossip key (encrypt and encrypt_verify_incoming), "
+                            + "data. Set encrypt and leave encrypt_verify_incoming enabled, "
                             + "or enable ACLs with default_policy \"deny\": port={}",
                     config.ports().server());
         }

@@ -107,14 +107,15 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Returns the retriable error for an unresponsive server. If this client forwards requests to
-     * the leader, the error message includes the leader's address.
+     * Returns the retriable error for an unresponsive server. If this client forwards requests, the
+     * error message includes the server's address. That server is usually the leader, but it can be
+     * a follower for a stale read.
      */
     private ApiException unresponsiveError() {
         return forwards
                 ? new ApiException(
                         ApiException.Kind.NO_LEADER,
-                        "the leader at " + address + " is not responding")
+                        "the server at " + address + " is not responding")
                 : ApiException.noLeader();
     }
 

@@ -441,7 +441,7 @@ class PermissionsTest {
                 assertThat(TokenContext.as(ownRules, () -> testCase.send().apply(test)))
                         .isEqualTo(withoutSecret);
                 assertThatThrownBy(() -> TokenContext.as(ALL, () -> testCase.send().apply(test)))
-                        .hasMessageContaining("at most 1 MB");
+                        .hasMessageContaining("at most 1 MiB");
             }
         }
     }

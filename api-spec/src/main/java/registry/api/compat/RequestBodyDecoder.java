@@ -310,8 +310,9 @@ public final class RequestBodyDecoder {
             if (!field.isUnset() && !field.json().asText().equals("default")) {
                 throw decodeError(
                         field.name()
-                                + " is not supported and must be empty, but is "
-                                + field.json());
+                                + " is set to "
+                                + field.json()
+                                + ", but this field is not supported; remove the field");
             }
         });
     }

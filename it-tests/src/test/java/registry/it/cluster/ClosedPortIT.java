@@ -95,7 +95,7 @@ final class ClosedPortIT {
                             .contains("last known state");
                 });
         assertThat(write(blockedFollower).text())
-                .contains("the leader at " + leader.address() + ":8300 is not responding");
+                .contains("the server at " + leader.address() + ":8300 is not responding");
         await().during(OBSERVATION_PERIOD)
                 .atMost(TIMEOUT)
                 .until(() -> write(cluster.node("c1")).text().contains("true"));

@@ -83,7 +83,7 @@ class RestartServiceTest {
                 List.of(
                         "3 servers, 8 services",
                         "1 server, 1 service",
-                        "waiting for a server: none discovered yet; 0 services",
+                        "waiting for a server: none is reachable; 0 services",
                         "leader n1, 1 server, 8 services")) {
             assertThat(run(status, "[ $1 = keygen ]\n").all())
                     .as(status)

@@ -254,6 +254,8 @@ record ConfigBinder(
                 "bootstrap_expect cannot be %d. Must be greater than or equal to zero",
                 expect);
         throwIf(expect > 0 && !server, "'bootstrap_expect > 0' requires 'server = true'");
+        // The next two messages are Consul's and say "> 0". A value of 1 is still accepted, because
+        // it is equivalent to 'bootstrap = true'.
         throwIf(expect > 1 && devMode, "'bootstrap_expect > 0' not allowed in dev mode");
         throwIf(
                 expect > 1 && bootstrap,

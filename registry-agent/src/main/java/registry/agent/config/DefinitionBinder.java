@@ -81,7 +81,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
             if (!watch.hasHandler()) {
                 throw parseError(
                         path,
-                        "expected \"args\", or \"handler_type\": \"http\" with \"http_handler_config\"");
+                        "the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config");
             }
             watches.add(watch);
         }

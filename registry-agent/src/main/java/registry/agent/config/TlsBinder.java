@@ -78,8 +78,8 @@ record TlsBinder(Settings settings) {
         throwIf(
                 addresses.isEmpty() && verifyRequested,
                 "verify_incoming_https or tls.https.verify_incoming is set, but HTTPS is "
-                        + "disabled: set ports.https. Once all clients use HTTPS, set "
-                        + "ports.http to -1");
+                        + "disabled: set ports.https. Plain HTTP does not verify clients, so "
+                        + "set ports.http to -1 once all clients use HTTPS");
         throwIf(
                 !addresses.isEmpty() && https.verifyIncoming() && https.files().ca() == null,
                 "verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file");

@@ -273,8 +273,8 @@ public final class ConsulMigration {
             lastEntry = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
-                "Consul server state was NOT imported because this server is not bootstrapped as "
-                        + "the only server: path={} last_entry=\"{}\". "
+                "Consul server state was NOT imported because automatic import requires a "
+                        + "single server with bootstrap_expect=1: path={} last_entry=\"{}\". "
                         + "To import the state, compare last_entry on all servers. On the server "
                         + "with the highest term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),

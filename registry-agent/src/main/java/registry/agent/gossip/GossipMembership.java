@@ -372,8 +372,8 @@ public final class GossipMembership implements Membership {
             config.keyring().confirm();
         } catch (IOException e) {
             log.warn(
-                    "failed to delete the keyring's .provisional file; if you change encrypt "
-                            + "while that file exists, a restart replaces the saved gossip key: "
+                    "failed to delete serf/local.keyring.provisional; while this file exists, a "
+                            + "restart replaces the saved gossip key with the value of encrypt: "
                             + "error=\"{}\"",
                     DurableFiles.explain(e));
         }

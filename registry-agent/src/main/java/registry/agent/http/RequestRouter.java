@@ -41,8 +41,8 @@ final class RequestRouter {
     private static final ApiResponse NON_CANONICAL_KEY =
             ApiResponse.text(
                     400,
-                    "The key contains an empty, \".\" or \"..\" segment; to write it "
-                            + "anyway, send the header X-Registry-Path: exact");
+                    "The key contains a path segment that is empty, \".\" or \"..\"; to use this "
+                            + "key anyway, send the header X-Registry-Path: exact");
 
     private static final ApiResponse BAD_PATH = ApiResponse.text(400, "Bad path encoding");
 

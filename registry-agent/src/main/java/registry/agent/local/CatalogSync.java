@@ -270,7 +270,7 @@ final class CatalogSync implements AutoCloseable {
             log.warn(
                     apiError.kind() == ApiException.Kind.FORBIDDEN
                             ? "anti-entropy sync denied by ACLs; set acl.tokens.agent "
-                                    + "to a valid token that has the node identity of this "
+                                    + "to a valid token with a node identity for this "
                                     + "node: error=\"{}\""
                             : "anti-entropy sync failed, will retry: error=\"{}\"",
                     apiError.text());
@@ -634,7 +634,7 @@ final class CatalogSync implements AutoCloseable {
                 }
                 log.warn(
                         "failed to update node in catalog; set acl.tokens.agent to a "
-                                + "valid token that has the node identity of this node: "
+                                + "valid token with a node identity for this node: "
                                 + "error=\"{}\"",
                         e.text());
             }

@@ -151,7 +151,7 @@ public final class SystemdStatus implements AutoCloseable {
         String registered = count(services, "service");
         if (!server) {
             return servers.isEmpty()
-                    ? "waiting for a server: none discovered yet; " + registered
+                    ? "waiting for a server: none is reachable; " + registered
                     : "%s, %s".formatted(count(servers.size(), "server"), registered);
         }
         if (!leader.isEmpty()) {

@@ -205,8 +205,8 @@ public final class ClusterBinding implements AutoCloseable {
                         ? ("this agent cannot determine which cluster to use: %s. Set retry_join to the "
                                         + "servers of a single cluster")
                                 .formatted(others)
-                        : ("this agent belongs to cluster %s, whose servers do not "
-                                        + "respond. Only servers of other clusters respond: %s. "
+                        : ("this agent belongs to cluster %s, but no server of that cluster "
+                                        + "responds. These servers do respond: %s. "
                                         + "To move this agent to another cluster, run "
                                         + "\"registry leave\", "
                                         + "set retry_join to the new cluster's servers, and "

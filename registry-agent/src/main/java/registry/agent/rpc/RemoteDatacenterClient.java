@@ -101,8 +101,9 @@ final class RemoteDatacenterClient extends RpcClient {
             if (servers().size() < peers().size()) {
                 LOG.warn(
                         "some servers of a remote datacenter have not been "
-                                + "discovered; list all of them in retry_join_wan so that "
-                                + "requests can fail over: discovered={} total={} datacenter={}",
+                                + "discovered; list all servers of that datacenter in "
+                                + "retry_join_wan so that requests can fail over: "
+                                + "discovered={} total={} datacenter={}",
                         servers().size(),
                         peers().size(),
                         datacenter);

@@ -414,7 +414,7 @@ class ConfigLoaderTest {
                 "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta: 1, expected a string",
                 "[] | failed to parse f.json: a list, expected an object",
                 "{\"watches\": [{\"type\": \"nope\"}]} | failed to parse f.json: watches[0]: Unsupported watch type: nope",
-                "{\"watches\": [{\"type\": \"nodes\"}]} | failed to parse f.json: watches[0]: expected \"args\", or \"handler_type\": \"http\" with \"http_handler_config\"",
+                "{\"watches\": [{\"type\": \"nodes\"}]} | failed to parse f.json: watches[0]: the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config",
                 "{\"watches\": [{\"type\": \"nodes\", \"args\": [\"x\"], \"prefix\": \"a\"}]} | failed to parse f.json: watches[0]: Invalid parameters: [prefix]"
             })
     void reportsFileKeyAndValueOfInvalidSetting(String file, String expectedError) {

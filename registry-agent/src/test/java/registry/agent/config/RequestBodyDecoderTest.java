@@ -48,7 +48,7 @@ class RequestBodyDecoderTest {
                 "[]|body: expected an object, not []",
                 "\"x\"|body: expected an object, not \"x\"",
                 "{\"Name\":\"x\",\"Unknown\":1}|json: unknown field \"Unknown\"",
-                "{\"Name\":\"x\",\"Namespace\":\"f\"}|Namespace is not supported and must be empty, but is \"f\"",
+                "{\"Name\":\"x\",\"Namespace\":\"f\"}|Namespace is set to \"f\", but this field is not supported; remove the field",
                 "{\"Port\":\"80\"}|Port: expected an integer, not \"80\"",
                 "{\"Port\":1.5}|Port: expected an integer, not 1.5",
                 "{\"Port\":99999999999}|Port: expected an integer, not 99999999999",

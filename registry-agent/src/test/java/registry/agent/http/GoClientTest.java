@@ -39,10 +39,10 @@ class GoClientTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "/v1/agent/service/register|{'Name':'a','Ports':[{'Name':'http','Port':80}]}|Ports is not supported and must be empty, but is [{'Name':'http','Port':80}]",
+                "/v1/agent/service/register|{'Name':'a','Ports':[{'Name':'http','Port':80}]}|Ports is set to [{'Name':'http','Port':80}], but this field is not supported; remove the field",
                 "/v1/agent/service/register|{'Name':'a','Connect':{'SidecarService':{}}}|Connect.SidecarService is not supported, because there is no service mesh",
-                "/v1/agent/service/register|{'Name':'a','Partition':'p'}|Partition is not supported and must be empty, but is 'p'",
-                "/v1/agent/check/register|{'Name':'a','Interval':'1s','OSService':'w'}|OSService is not supported and must be empty, but is 'w'"
+                "/v1/agent/service/register|{'Name':'a','Partition':'p'}|Partition is set to 'p', but this field is not supported; remove the field",
+                "/v1/agent/check/register|{'Name':'a','Interval':'1s','OSService':'w'}|OSService is set to 'w', but this field is not supported; remove the field"
             })
     void rejectsUnsupportedFieldsByName(String path, String body, String error) throws IOException {
         try (var api = TestApi.start()) {

@@ -156,7 +156,7 @@ class UnixSocketTest {
         Path tooLong = dir.resolve("x".repeat(107 - dir.toString().length()));
         assertThatThrownBy(() -> start(tooLong))
                 .hasMessage(
-                        "http: listen unix %s: the path is 108 bytes long, but the limit for sockets is 107"
+                        "http: listen unix %s: the path is 108 bytes long, but a socket path is limited to 107 bytes"
                                 .formatted(tooLong));
         assertThatThrownBy(() -> start(Path.of("/none/s")))
                 .hasMessage("http: listen unix /none/s: directory does not exist: /none");

@@ -52,7 +52,7 @@ class SystemdStatusTest {
     @Test
     void describesKnownServersOnClient() {
         assertThat(SystemdStatus.describe(false, 0, "", List.of(client, dead), 2))
-                .isEqualTo("waiting for a server: none discovered yet; 2 services");
+                .isEqualTo("waiting for a server: none is reachable; 2 services");
         assertThat(SystemdStatus.describe(false, 0, "", List.of(client, one, two), 2))
                 .isEqualTo("2 servers, 2 services");
     }

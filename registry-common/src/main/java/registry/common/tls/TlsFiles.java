@@ -256,7 +256,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             if (files.isEmpty()) {
                 throw new IOException(
                         ca
-                                + ": the directory contains no files, expected at least one CA certificate");
+                                + ": the directory contains no files; add at least one CA certificate");
             }
             return files;
         }

@@ -20,7 +20,11 @@ class FairSchedulerTest {
 
     private final FairScheduler scheduler = new FairScheduler(CARRIERS, Long.MAX_VALUE);
 
-    /** The tasks that were started. They count as runnable until the test completes them. */
+    /**
+     * The tasks that the scheduler has passed to the test's executor, which only collects them. The
+     * scheduler counts each task as a runnable thread until the test runs it with {@link
+     * #complete}.
+     */
     private final List<Runnable> started = new CopyOnWriteArrayList<>();
 
     private void submit(Object client, int tasks) {

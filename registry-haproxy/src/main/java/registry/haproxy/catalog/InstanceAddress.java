@@ -64,7 +64,9 @@ record InstanceAddress(String host, int port) {
         String digits = key == null ? port.toString() : port.asText();
         if (!digits.matches("[1-9][0-9]{0,4}") || Integer.parseInt(digits) > 65535) {
             throw new IllegalArgumentException(
-                    "port " + LogSanitizer.of(port.toString()) + " is not between 1 and 65535");
+                    "port "
+                            + LogSanitizer.of(port.toString())
+                            + " is not a number from 1 to 65535");
         }
         return Integer.parseInt(digits);
     }

@@ -241,8 +241,8 @@ public final class ConfigReader {
             if (services.put(service.key(), service) != null) {
                 document.addError(
                         "services." + service.key(),
-                        "this name conflicts with the name of a backend that is generated for a"
-                                + " backup datacenter; rename the service");
+                        "this name is already used by the backend that is generated for another"
+                                + " service's backup datacenter; rename one of the services");
             }
         }
         for (ServiceConfig service : config.services()) {
@@ -259,9 +259,10 @@ public final class ConfigReader {
             if (!service.bind().isEmpty() && frontendKeys.contains(service.key())) {
                 document.addError(
                         path,
-                        "a service with bind cannot have the same name as a frontend; rename the "
-                                + "service or the frontend "
-                                + service.key());
+                        "a service with bind cannot have the same name as a frontend; rename "
+                                + "either the service or the frontend \""
+                                + service.key()
+                                + "\"");
             }
             checkUnique(owners, path, "bind", service.bind());
             validateSplit(path, service.split());

@@ -130,7 +130,7 @@ final class IneffectiveSettings {
         if (frontend.lines("bind").isEmpty()) {
             reject(
                     frontend,
-                    "registry-haproxy generates this frontend only if \"bind\" is set; set \"bind\", or configure the frontend in the template",
+                    "this frontend is not generated because it has no \"bind\"; set \"bind\", or configure the frontend in the template",
                     "tls",
                     "default",
                     "frontend");

@@ -546,8 +546,8 @@ public final class Reconciler implements Runnable {
             recordOutage(
                     problems,
                     ("HAProxy has reached its connection limit with %d open connections; increase "
-                                    + "haproxy.max_connections or, if you set maxconn in HAProxy's "
-                                    + "global section, increase that value")
+                                    + "haproxy.max_connections, or increase maxconn if you set it "
+                                    + "in HAProxy's global section")
                             .formatted(open));
         }
         if (!reloader.isPending()) {
@@ -658,8 +658,8 @@ public final class Reconciler implements Runnable {
                 if (loadedVersion == desiredVersion) {
                     forceReload(
                             service.key()
-                                    + ": no unused server slots remain; with \"http-reuse never\", "
-                                    + "reusing a slot requires HAProxy 3.2 or later");
+                                    + ": all free server slots have been used before, and HAProxy versions "
+                                    + "before 3.2 cannot reassign them if \"http-reuse never\" is set");
                 }
             } else if (!slotLayout.grow(service, slots.size())) {
                 int unplacedCount = plan.unplaced().size();

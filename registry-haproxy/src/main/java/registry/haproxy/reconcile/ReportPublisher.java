@@ -171,7 +171,8 @@ public final class ReportPublisher implements Runnable {
                     Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
             throw new IOException(
-                    "failed to write the report because another session had locked its KV key; destroyed that session and will retry");
+                    "another session had locked the report's KV key; that session was destroyed, "
+                            + "and the write will be retried");
         }
         published = current;
         publishedAt = System.nanoTime();

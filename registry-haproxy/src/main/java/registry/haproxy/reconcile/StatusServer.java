@@ -73,8 +73,8 @@ public final class StatusServer implements AutoCloseable {
             return new Response(
                     403,
                     "text/plain",
-                    "browser requests must use an IP address or an unqualified host name, "
-                            + "to prevent DNS rebinding\n");
+                    "request rejected to prevent DNS rebinding; in a browser, use a URL with an "
+                            + "IP address or an unqualified host name, such as localhost\n");
         }
         return exchange.getRequestURI().getPath().equals("/metrics")
                 ? metrics(board.latest())

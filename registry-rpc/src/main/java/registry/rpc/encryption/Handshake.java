@@ -130,7 +130,7 @@ public final class Handshake {
         if (!MessageDigest.isEqual(
                 bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
             throw new HandshakeRejectedException(
-                    "the peer did not prove that it has the gossip key; check that the address has the right port number");
+                    "the peer did not prove that it has the gossip key; this can happen if the gossip and RPC ports are mixed up, so check that the address has the right port number");
         }
         rawOut.write(mac(key.derive("dial proof", salt), salt));
         rawOut.flush();

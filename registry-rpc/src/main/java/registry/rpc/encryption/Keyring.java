@@ -94,7 +94,7 @@ public final class Keyring {
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
-                    "the encrypt setting is ignored because the keyring file has a different primary key. To use the key in encrypt, stop the agent and delete the keyring "
+                    "the encrypt setting is ignored because the keyring file has a different primary key. To use the key from the encrypt setting, stop the agent and delete the keyring "
                             + "file: file={}",
                     file);
         }

@@ -153,7 +153,7 @@ public final class PeerDialer implements AutoCloseable {
                                 : "the peer closed the connection after the TLS handshake; check its log "
                                         + "and verify that both nodes use the same encrypt key"
                                         + (lacksCertificate
-                                                ? "; this node has no certificate, so if it is a "
+                                                ? ". This node has no certificate. If it is a "
                                                         + "server, set cert_file and key_file"
                                                 : ""));
             }

@@ -136,7 +136,7 @@ public final class Transport implements AutoCloseable {
                 throw new ProtocolException(
                         protocol == null
                                 ? "the peer requested unknown protocol " + peerHandshake.protocol()
-                                : "the peer intended to connect to another cluster or node");
+                                : "the peer expected a different cluster or node at this address");
             }
             if (role.compareTo(protocol.requiredRole()) < 0) {
                 throw new HandshakeRejectedException(

@@ -281,7 +281,7 @@ public final class AclReplicator implements AutoCloseable {
             return List.of();
         }
         String text =
-                "Failed to replicate ACL tokens and policies from datacenter %s: %s"
+                "Failed to replicate ACLs from datacenter %s: %s"
                         .formatted(primary.name(), error);
         return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, lagStart()));
     }

@@ -72,8 +72,8 @@ public final class NodeTokenBinder {
                     true,
                     Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
-                    "agent is limited to anonymous permissions because its node name is bound to "
-                            + "a different agent's node token; if the host was reinstalled, "
+                    "agent's node token has only anonymous permissions because the node name is "
+                            + "already bound to another token; if the host was reinstalled, "
                             + "deregister the node from the catalog: node={}",
                     announced.node());
         }

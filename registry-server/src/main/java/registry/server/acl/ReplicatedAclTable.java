@@ -90,8 +90,8 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Deletes a replicated token, role or policy, and the row that marks it as a replica. If the
-     * object has been modified in this datacenter, only that row is deleted.
+     * Deletes a replicated token, role or policy, and its record in {@link #REPLICAS}. If the
+     * object has been modified in this datacenter, the record is deleted but the object is kept.
      */
     static void remove(Tx tx, String key) {
         for (TableDef<?> table : List.of(AclTables.TOKENS, AclTables.ROLES, AclTables.POLICIES)) {

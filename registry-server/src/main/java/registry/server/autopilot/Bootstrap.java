@@ -124,7 +124,7 @@ final class Bootstrap {
                         "servers have voted to bootstrap different clusters; stop the servers "
                                 + "that should not be in this cluster and remove their data directories")
                 : new Step.Wait(
-                        "waiting for bootstrap votes from %d of %d initial voters"
+                        "bootstrap votes are still missing from %d of %d initial voters"
                                 .formatted(missing.size(), localVote.initialVoters().size()));
     }
 

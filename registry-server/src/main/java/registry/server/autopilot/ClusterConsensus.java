@@ -230,7 +230,7 @@ public final class ClusterConsensus implements Consensus {
         }
         int used = heap.percent();
         if (used >= 50 && used / 10 > heapTenths) {
-            log.warn("heap usage is high: used={}% max={}MB", used, heap.max() >> 20);
+            log.warn("heap usage is high: used={}% max={}MiB", used, heap.max() >> 20);
         }
         heapTenths = used / 10;
     }
@@ -407,8 +407,8 @@ public final class ClusterConsensus implements Consensus {
                         System.nanoTime());
         if (!succession.copies().equals(copies)) {
             log.warn(
-                    "a peers.json recovery ran on a copy of a server's disk; the original cluster "
-                            + "and the recovered cluster both keep running: "
+                    "detected a peers.json recovery from a copy of a server's disk; the original "
+                            + "cluster and the recovered cluster will keep running separately: "
                             + "other_cluster_ids={}",
                     succession.copies());
             storage.setClonedClusterIds(succession.copies());

@@ -69,8 +69,9 @@ public final class HealthHistoryTable {
     }
 
     /**
-     * Records the removal of a check. This method is called when a check is deregistered on its
-     * own, and for the serfHealth check of a node that is removed.
+     * Records the removal of a check. This method is called when a check is deregistered by its
+     * check ID. It is not called for checks that are removed together with their service or node,
+     * except for the node's serfHealth check.
      */
     static void recordCheckRemoval(Tx tx, HealthCheck check) {
         add(tx, tx.wallClock(), check, check.status(), "", "");

@@ -132,8 +132,7 @@ public final class DedupTable {
             // no outcome has to be stored.
             throw new ApiException(
                     ApiException.Kind.OVERLOADED,
-                    "the cache of write results, which makes retries safe, is full; "
-                            + "try again later");
+                    "the write was not applied because the cache that detects duplicate writes is full; try again later");
         }
         tx.put(CLIENTS, updated);
         return result;

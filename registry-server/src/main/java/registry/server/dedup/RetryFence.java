@@ -42,9 +42,9 @@ public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
         if (outcome == null && mayUseLog) {
             try {
                 log.accept(reject);
-                // Applying a RejectOp always throws. This proposal returned normally, so an
-                // earlier attempt must have reached the log first. Look up the outcome of that
-                // attempt.
+                // Applying a RejectOp always throws, but this proposal returned normally. The
+                // RejectOp was therefore skipped as a duplicate of an earlier attempt that reached
+                // the log first. Look up the outcome of that attempt.
                 outcome = DedupTable.outcome(state.get(), id).orElse(null);
             } catch (ApiException logged) {
                 outcome = logged;

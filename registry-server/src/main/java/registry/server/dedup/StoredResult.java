@@ -98,7 +98,7 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
                     new ApiException(
                             ApiException.Kind.valueOf(type),
                             value == null
-                                    ? "the write was rejected; the error details are unavailable because they were too large to store"
+                                    ? "the write was rejected; the error details were too large to store"
                                     : value);
         };
     }

@@ -163,9 +163,9 @@ public final class CatalogMembers implements MembershipView {
             warn(
                     member,
                     "the catalog already has a node with this name at a different address, and "
-                            + "that node is bound to an agent's token; if the host was "
-                            + "reinstalled, deregister the node; if these are two hosts, "
-                            + "give each a unique node_name");
+                            + "that node is bound to an agent's token. If the host was "
+                            + "reinstalled, deregister the node. If two hosts use the same "
+                            + "name, give each a unique node_name");
         }
         return withState(member, confirmed);
     }

@@ -66,7 +66,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
             Instance old = before.get(CatalogTable.INSTANCES, instance.key());
             if (length > MAX_LENGTH && length > repeatedLength(before, old)) {
                 throw ApiException.badRequest(
-                        "Invalid service \"%s\": the total length of its tags, multiplied by the"
+                        "Invalid service \"%s\": the length of its tags in JSON, multiplied by the"
                                 + " number of its checks, is too large (%d > %d characters); use fewer "
                                 + "tags or checks",
                         instance.service().id(), length, MAX_LENGTH);

@@ -335,8 +335,9 @@ public final class SerfHealthReconciler {
         if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
             throw ApiException.rejected(
                     "node ID %s already belongs to node %s, which is bound to a different "
-                            + "agent's token; if the node was renamed, deregister its old name "
-                            + "from the catalog; if these are two hosts, give each a unique node_id",
+                            + "agent's token. If the node was renamed, deregister its old name "
+                            + "from the catalog. If two hosts share this ID, give each a unique "
+                            + "node_id",
                     member.id(), node);
         }
     }

@@ -125,8 +125,9 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the Raft IDs of the voters that have responded within an election timeout, including
-     * this server. The result is empty if this server is not the leader.
+     * Returns the Raft IDs of this server and of the voters that have responded within JRaft's
+     * leader lease timeout. That timeout is slightly shorter than the election timeout. The result
+     * is empty if this server is not the leader.
      */
     public Set<String> aliveVoters() {
         return ids(node::listAlivePeers);

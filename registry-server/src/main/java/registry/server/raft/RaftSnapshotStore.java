@@ -105,7 +105,9 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         long snapshotIndex = saved == null ? 0 : saved.index();
         if (raftLog.getFirstLogIndex() > snapshotIndex + 1) {
             String detail =
-                    damaged.isEmpty() ? " in \"" + dir + "\"" : "; damaged snapshots: " + damaged;
+                    damaged.isEmpty()
+                            ? "; snapshot directory: \"" + dir + "\""
+                            : "; damaged snapshots: " + damaged;
             throw new DamagedDatabaseException(
                     ("the Raft log starts at entry %d, but no valid snapshot covers the "
                                     + "earlier entries%s")

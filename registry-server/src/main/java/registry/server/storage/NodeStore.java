@@ -271,8 +271,9 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Returns the backups of important rows, which survive damage to the database. Code that writes
-     * such a row must also write its backup.
+     * Returns the backups of the rows that cannot be restored from another node, such as the node
+     * ID and the local service definitions. The backups survive damage to the database. Code that
+     * writes such a row must also write its backup.
      */
     public RowBackups backups() {
         return backups;

@@ -136,7 +136,7 @@ public record TxnEndpoint(
                     request, throttle -> exceedsResultLimit(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "A transaction with writes may read at most 1 MB; use a read-only "
+                        "A transaction with writes may read at most 1 MiB; use a read-only "
                                 + "transaction to read more");
             }
         }

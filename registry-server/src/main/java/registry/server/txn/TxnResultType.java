@@ -61,7 +61,7 @@ public final class TxnResultType implements ResultType<TxnResult> {
     @Override
     public TxnResult rollbackWithoutDetails() {
         String message =
-                "the transaction was rolled back; the error details are unavailable because they were too large to store";
+                "the transaction was rolled back; the error details were too large to store";
         return TxnResult.failed(List.of(new TxnResult.Failure(0, message)));
     }
 

@@ -36,9 +36,9 @@ class CatalogEndpointTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "'Check':{'Name':'c','ExposedPort':1}|ExposedPort is not supported and must be empty, but is 1",
-                "'Service':{'Service':'c','PeerName':'p'}|PeerName is not supported and must be empty, but is 'p'",
-                "'Namespace':'foo'|Namespace is not supported and must be empty, but is 'foo'",
+                "'Check':{'Name':'c','ExposedPort':1}|ExposedPort is set to 1, but this field is not supported; remove the field",
+                "'Service':{'Service':'c','PeerName':'p'}|PeerName is set to 'p', but this field is not supported; remove the field",
+                "'Namespace':'foo'|Namespace is set to 'foo', but this field is not supported; remove the field",
                 "'Nodes':''|json: unknown field 'Nodes'"
             })
     void rejectsUnsupportedFieldByName(String field, String expectedError) {

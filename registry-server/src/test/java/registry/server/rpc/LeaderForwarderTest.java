@@ -478,7 +478,7 @@ class LeaderForwarderTest {
                 .isInstanceOfSatisfying(
                         ApiException.class,
                         e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NO_LEADER))
-                .hasMessage("the leader at 127.0.0.1:2 is not responding");
+                .hasMessage("the server at 127.0.0.1:2 is not responding");
     }
 
     @Test

@@ -189,7 +189,7 @@ class TxnEndpointTest {
         }
         assertThat(read(ops).results()).hasSize(1_280);
         ops[0] = kv("set", "k");
-        assertThatThrownBy(() -> apply(ops)).hasMessageContaining("at most 1 MB");
+        assertThatThrownBy(() -> apply(ops)).hasMessageContaining("at most 1 MiB");
         assertThat(apply(ops[0], ops[1]).results()).hasSize(11);
     }
 

@@ -69,7 +69,7 @@ final class GossipSocket extends Socket {
                                     buffered(),
                                     super.getOutputStream()));
         } catch (IOException e) {
-            sockets.logRejection("gossip peer rejected connection", getInetAddress(), e);
+            sockets.logRejection("outgoing gossip handshake failed", getInetAddress(), e);
             closeQuietly();
             throw e;
         }

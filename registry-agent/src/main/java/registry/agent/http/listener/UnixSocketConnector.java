@@ -47,7 +47,7 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
         int length = path.toString().getBytes(StandardCharsets.UTF_8).length;
         if (length > MAX_UNIX_DOMAIN_PATH_LENGTH) {
             throw listenError(
-                    "the path is %d bytes long, but the limit for sockets is %d"
+                    "the path is %d bytes long, but a socket path is limited to %d bytes"
                             .formatted(length, MAX_UNIX_DOMAIN_PATH_LENGTH));
         }
         Path directory = path.toAbsolutePath().getParent();

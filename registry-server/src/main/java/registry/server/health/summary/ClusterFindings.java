@@ -32,12 +32,11 @@ final class ClusterFindings {
         if (!servers.isEmpty()) {
             String message =
                     ("Two clusters share this gossip pool: the servers of the other cluster "
-                                    + "are %s. First run \"registry leave\" on each of those "
-                                    + "servers. To add the servers to this cluster, move their data "
-                                    + "directories elsewhere and start the servers again. To keep "
-                                    + "the clusters separate instead, remove this cluster's "
-                                    + "addresses from retry_join on those servers before you "
-                                    + "start them again")
+                                    + "are %s. Run \"registry leave\" on each of those servers. Before "
+                                    + "you start them again, do one of the following. To keep the "
+                                    + "clusters separate, remove this cluster's addresses from their "
+                                    + "retry_join setting. To add them to this cluster without their "
+                                    + "data, move their data directories elsewhere")
                             .formatted(names(servers, caller));
             problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
         }

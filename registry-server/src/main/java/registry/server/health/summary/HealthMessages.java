@@ -196,9 +196,9 @@ final class HealthMessages {
                             serverActions(servers));
         }
         if (voters == 0) {
-            return "The cluster has no leader: the servers are waiting to bootstrap. Check"
-                    + " that the number of joined servers has reached bootstrap_expect: "
-                    + "registry members";
+            return "The cluster has no leader: the servers are waiting to bootstrap. Run"
+                    + " \"registry members\" to check that at least bootstrap_expect servers have"
+                    + " joined";
         }
         if (available < quorum) {
             return "The cluster has no leader: %s, but a quorum requires %d. %s. %s"
