@@ -255,8 +255,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             List<Path> files = entries.filter(Files::isRegularFile).sorted().toList();
             if (files.isEmpty()) {
                 throw new IOException(
-                        ca
-                                + ": the directory contains no files; add at least one CA certificate");
+                        ca + ": the directory contains no files; add at least one CA certificate");
             }
             return files;
         }

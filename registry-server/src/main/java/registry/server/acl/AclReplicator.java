@@ -281,8 +281,7 @@ public final class AclReplicator implements AutoCloseable {
             return List.of();
         }
         String text =
-                "Failed to replicate ACLs from datacenter %s: %s"
-                        .formatted(primary.name(), error);
+                "Failed to replicate ACLs from datacenter %s: %s".formatted(primary.name(), error);
         return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, lagStart()));
     }
 
