@@ -29,11 +29,14 @@ final class DocumentationTest {
             Set.of(
                     "Behavior",
                     "Comparator",
+                    "KnownLeader",
+                    "LastContact",
                     "LockIndex",
                     "Map",
                     "ModifyIndex",
                     "OnlyPassing",
                     "ParallelGC",
+                    "Since",
                     "Tier4InvocationThreshold");
 
     private static final Pattern QUALIFIED_TYPE = Pattern.compile("`((?:[a-z]+\\.)+[A-Z]\\w*)");
