@@ -89,7 +89,9 @@ final class RandomPlan {
         dead.add(victim);
         int silent = pick();
         add(RECOVERED_SECONDS + 13, "poweroff " + name(silent));
-        add(RECOVERED_SECONDS + 21, "all see " + name(silent) + " failed");
+        // A neighbor detects the failure after 6.2 seconds. If a node learns of it only through a
+        // server, the server and the node each wait another 0.9 seconds for a refutation.
+        add(RECOVERED_SECONDS + 21.5, "all see " + name(silent) + " failed");
         return new Scenario(text());
     }
 

@@ -50,8 +50,14 @@ final class Simulation {
      */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
-    /** The time that a refutation needs to reach all nodes, even with packet loss. */
+    /** The time that a refutation normally needs to reach all nodes. */
     private static final long REFUTATION_DELAY_MILLIS = 1_000;
+
+    /**
+     * The longest TCP retransmission timeout. All losses of a message are drawn when it is sent, so
+     * without a limit a message could still be lost long after the network has healed.
+     */
+    private static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
 
     /**
      * The number of probes after which the simulation tolerates a false failure during packet loss.
@@ -573,7 +579,7 @@ final class Simulation {
 
     private long tcpLatency() {
         long latency = latency();
-        for (long timeout = 200; isLost(); timeout *= 2) {
+        for (long timeout = 200; timeout <= MAX_TCP_TIMEOUT_MILLIS && isLost(); timeout *= 2) {
             latency += timeout;
         }
         return latency;
@@ -660,7 +666,11 @@ final class Simulation {
             // failure report. The subject will refute that report.
             return;
         }
-        if (now - Math.max(subject.resumed, healedAt) < REFUTATION_DELAY_MILLIS) {
+        // During packet loss, TCP retransmissions delay a refutation. Allow for that delay only if
+        // the observer has recently resumed from a pause and is still processing outdated reports.
+        boolean isCatchingUp = loss > 0 && now - observer.resumed < MAX_TCP_TIMEOUT_MILLIS;
+        long refutationDelay = isCatchingUp ? MAX_TCP_TIMEOUT_MILLIS : REFUTATION_DELAY_MILLIS;
+        if (now - Math.max(subject.resumed, healedAt) < refutationDelay) {
             // The subject has only just resumed or the network has only just healed, so the
             // subject's refutation may still be in transit.
             return;
