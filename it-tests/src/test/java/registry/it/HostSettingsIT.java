@@ -9,15 +9,20 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
 
 /**
  * Tests how an agent interacts with its host: inherited process settings, endpoints that support
  * only TLS 1.0, and host names whose address changes.
  */
 final class HostSettingsIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String DEFINITIONS =
             """
             {"enable_local_script_checks": true, "checks": [
@@ -71,6 +76,43 @@ final class HostSettingsIT {
         } finally {
             agent.destroyForcibly().waitFor();
             appliance.destroyForcibly().waitFor();
+        }
+    }
+
+    /**
+     * The launcher enables TLS 1.0 for health checks. That must not weaken the JWKS download. The
+     * server returns an HTML page, so a successful download ends with a parse error.
+     */
+    @ParameterizedTest
+    @CsvSource({"tls1, SSLHandshakeException", "tls1_2, ParseException"})
+    void jwksDownloadRequiresTls12(String protocol, String error) throws Exception {
+        Certificates certificates = Certificates.in(directory);
+        int port = Ports.free(1)[0];
+        String command =
+                "openssl s_server -accept 127.0.0.1:%d -%s -cipher ALL:@SECLEVEL=0 -www -cert %s -key %s"
+                        .formatted(port, protocol, certificates.agent(), certificates.agentKey());
+        Process provider = new ProcessBuilder(command.split(" ")).start();
+        try (AgentProcess agent =
+                AgentProcess.agent()
+                        .denyByDefault("initial_management", UUID.randomUUID().toString())
+                        .start()) {
+            assertThat(provider.inputReader().lines().anyMatch("ACCEPT"::equals)).isTrue();
+            var config =
+                    Map.of(
+                            "JWKSURL", "https://127.0.0.1:" + port + "/",
+                            "JWKSCACert", Files.readString(certificates.ca()));
+            byte[] method = Json.write(Map.of("Name", "old", "Type", "jwt", "Config", config));
+            assertThat(agent.client().put("/v1/acl/auth-method", method, TIMEOUT).isOk()).isTrue();
+
+            // The header is {"alg":"RS256"}. The login fetches the keys to check the signature.
+            String jwt = "eyJhbGciOiJSUzI1NiJ9.e30.c2ln";
+            byte[] login = Json.write(Map.of("AuthMethod", "old", "BearerToken", jwt));
+            agent.client().send("POST", "/v1/acl/login", login, TIMEOUT);
+
+            await().atMost(TIMEOUT).until(() -> agent.log().contains("failed to fetch JWKS"));
+            assertThat(agent.log()).contains(error);
+        } finally {
+            provider.destroyForcibly().waitFor();
         }
     }
 

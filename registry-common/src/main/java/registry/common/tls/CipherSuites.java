@@ -6,12 +6,29 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 
-/** Resolves the cipher suite names in {@code tls_cipher_suites}. */
+/** Selects TLS cipher suites, either the defaults or those named in {@code tls_cipher_suites}. */
 public final class CipherSuites {
     private static final String TLS_13 = "^TLS_(AES|CHACHA20)_.*";
 
     private CipherSuites() {}
+
+    /**
+     * Restricts {@code parameters} to TLS 1.2 or later, without RSA key exchange. The launcher
+     * enables the older protocols and suites for health checks that skip certificate verification,
+     * so every other client must disable them.
+     */
+    public static void disableLegacyTls(SSLContext context, SSLParameters parameters) {
+        parameters.setProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
+        parameters.setCipherSuites(defaults(context));
+    }
+
+    private static String[] defaults(SSLContext context) {
+        return Stream.of(context.getDefaultSSLParameters().getCipherSuites())
+                .filter(suite -> !suite.startsWith("TLS_RSA_"))
+                .toArray(String[]::new);
+    }
 
     /**
      * Returns the suites to enable: the named TLS 1.2 suites and all TLS 1.3 suites. TLS 1.3 suites
@@ -23,9 +40,7 @@ public final class CipherSuites {
      */
     public static String[] enabled(SSLContext context, List<String> names) throws IOException {
         if (names.isEmpty()) {
-            return Stream.of(context.getDefaultSSLParameters().getCipherSuites())
-                    .filter(suite -> !suite.startsWith("TLS_RSA_"))
-                    .toArray(String[]::new);
+            return defaults(context);
         }
         Set<String> supported = Set.of(context.getSupportedSSLParameters().getCipherSuites());
         List<String> enabled =

@@ -100,8 +100,7 @@ public final class ClientTls {
         // If certificate verification is off, old TLS versions stay enabled so that health checks
         // can reach old appliances.
         if (verify) {
-            parameters.setProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
-            parameters.setCipherSuites(CipherSuites.enabled(context, List.of()));
+            CipherSuites.disableLegacyTls(context, parameters);
         }
         socket.setSSLParameters(parameters);
         return socket;

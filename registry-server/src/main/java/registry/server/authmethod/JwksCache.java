@@ -27,11 +27,13 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.common.tls.CipherSuites;
 
 /**
  * A cache of the keys at an auth method's JWKS URL. Thread-safe.
@@ -178,10 +180,14 @@ final class JwksCache {
                     ExecutionException,
                     TimeoutException {
         var request = HttpRequest.newBuilder(URI.create(method.config().jwksUrl())).build();
+        SSLContext context = sslContext();
+        SSLParameters parameters = context.getDefaultSSLParameters();
+        CipherSuites.disableLegacyTls(context, parameters);
         HttpClient client =
                 HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
-                        .sslContext(sslContext())
+                        .sslContext(context)
+                        .sslParameters(parameters)
                         .build();
         try {
             HttpResponse<String> response =
