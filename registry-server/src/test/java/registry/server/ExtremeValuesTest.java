@@ -238,14 +238,22 @@ class ExtremeValuesTest {
 
     @Test
     void acceptedRequestsSurviveSnapshotsAndEveryRouteStillResponds() throws Exception {
-        checkRequests(Long.getLong("registry.seed", 1));
+        assertThat(checkRequests(Long.getLong("registry.seed", 1)))
+                .as("routes without a successful request")
+                .isEmpty();
     }
 
     @Test
     void everyCommandTypeSurvivesSnapshotsWithoutRequestLimits() throws Exception {
-        checkCommands(Long.getLong("registry.seed", 1));
+        assertThat(checkCommands(Long.getLong("registry.seed", 1)))
+                .as("command types that were never applied")
+                .isEmpty();
     }
 
+    /**
+     * Does not require every route and command to succeed with every seed. Some seeds use up the
+     * unique names early, after which some objects can no longer be created or updated.
+     */
     @Tag("soak")
     @Test
     void holdsForManySeeds() throws Exception {
@@ -281,7 +289,8 @@ class ExtremeValuesTest {
         return VALID.getOrDefault(field, VALID.get(field.substring(field.indexOf('.') + 1)));
     }
 
-    private void checkRequests(long seed) throws Exception {
+    /** Sends random requests, and returns the routes for which no request succeeded. */
+    private Set<String> checkRequests(long seed) throws Exception {
         try (var _ = start(seed, false)) {
             List<ServerRoute<?>> routes = test.server.handlers().routes();
             var neverSucceeded = new TreeSet<>(test.server.handlers().names());
@@ -306,7 +315,7 @@ class ExtremeValuesTest {
                 sendReads(routes, neverSucceeded);
                 saveArchive();
             }
-            assertThat(neverSucceeded).as("routes without a successful request").isEmpty();
+            return neverSucceeded;
         }
     }
 
@@ -424,8 +433,10 @@ class ExtremeValuesTest {
     /**
      * Applies random commands of every type and asserts that the resulting state survives a
      * snapshot round trip. The commands bypass request validation, as they do during log replay.
+     *
+     * @return the command types that were never applied
      */
-    private void checkCommands(long seed) throws Exception {
+    private Set<Class<?>> checkCommands(long seed) throws Exception {
         try (var _ = start(seed, true)) {
             var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
             log.propose(new FeatureLevelOp.Raise(Features.SUPPORTED_LEVEL));
@@ -474,7 +485,7 @@ class ExtremeValuesTest {
                 assertSnapshotRoundTrips();
                 saveArchive();
             }
-            assertThat(neverApplied).as("command types that were never applied").isEmpty();
+            return neverApplied;
         }
     }
 
