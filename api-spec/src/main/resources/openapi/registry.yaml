@@ -4788,7 +4788,9 @@ components:
       description: The identity and role of an agent.
       properties:
         Datacenter: {type: string, description: Name of the datacenter.}
-        PrimaryDatacenter: {type: string}
+        PrimaryDatacenter:
+          type: string
+          description: On a server that replicates ACLs, the datacenter from which it replicates them. On other agents, the agent's own datacenter.
         NodeName: {type: string}
         NodeID: {type: string}
         Revision: {type: string}

@@ -1,5 +1,7 @@
 package registry.agent.http;
 
+import registry.agent.config.AgentConfig;
+import registry.agent.config.TestConfigs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -125,6 +127,18 @@ class AgentRoutesTest {
         assertThat(put("/v1/agent/reload").status()).isEqualTo(200);
         assertThat(put("/v1/agent/leave").status()).isEqualTo(200);
         assertThat(api.control).containsExactly("reload", "leave");
+    }
+
+    @Test
+    void serverThatReplicatesAclsReportsItsPrimaryDatacenter() throws IOException {
+        api.close();
+        AgentConfig config = TestApi.config("{}");
+        var wan = TestConfigs.with(config.wan(), "primary", "dc0");
+        api = new TestApi(TestConfigs.with(config, "wan", wan), null);
+        api.http.start();
+        JsonNode self = get("/v1/agent/self");
+        assertThat(self.at("/Config/PrimaryDatacenter").textValue()).isEqualTo("dc0");
+        assertThat(self.at("/DebugConfig/PrimaryDatacenter").textValue()).isEqualTo("dc0");
     }
 
     @Test

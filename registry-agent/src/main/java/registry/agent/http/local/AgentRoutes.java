@@ -54,13 +54,19 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                 });
     }
 
+    /** Returns the datacenter from which this agent replicates ACLs, or else its own. */
+    private String primaryDatacenter() {
+        String primary = config.wan().primary();
+        return primary.isEmpty() ? config.node().datacenter() : primary;
+    }
+
     private SortedMap<String, @Nullable Object> self() {
         var self = new TreeMap<String, @Nullable Object>();
         self.put(
                 "Config",
                 Map.of(
                         "Datacenter", config.node().datacenter(),
-                        "PrimaryDatacenter", config.node().datacenter(),
+                        "PrimaryDatacenter", primaryDatacenter(),
                         "NodeName", config.node().name(),
                         "NodeID", control.node().id(),
                         "Revision", "",
@@ -91,7 +97,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         debug.put("GRPCPort", -1);
         debug.put("GRPCTLSPort", -1);
         debug.put("HTTPAddrs", urls(config.http().addresses(), ports.http(), "tcp"));
-        debug.put("PrimaryDatacenter", config.node().datacenter());
+        debug.put("PrimaryDatacenter", primaryDatacenter());
         debug.put(
                 "SerfAdvertiseAddrLAN",
                 url("tcp", config.addresses().advertise(), ports.serfLan()));
