@@ -74,6 +74,10 @@ public final class Flags {
     Flags(String options) {
         options.lines()
                 .forEach(line -> {
+                    if (!line.startsWith("-")) {
+                        throw new IllegalArgumentException(
+                                "expected a flag definition that starts with \"-\": " + line);
+                    }
                     String[] parts = line.split(" ", 2);
                     String[] option = parts[0].substring(1).split("=", 2);
                     known.put(option[0], new Flag(option.length == 1 ? "" : option[1], parts[1]));

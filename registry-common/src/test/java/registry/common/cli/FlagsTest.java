@@ -35,6 +35,12 @@ class FlagsTest {
     }
 
     @Test
+    void rejectsDefinitionThatIsNotAFlag() {
+        assertThatThrownBy(() -> new Flags("A second line of the command's description."))
+                .hasMessageContaining("expected a flag definition");
+    }
+
+    @Test
     void booleanFlagTakesValueOnlyAfterEqualsSign() {
         parse("-server", "false");
         assertThat(flags.isOn("server")).isTrue();
