@@ -13,7 +13,8 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY . .
-# The AOT caches are specific to one Java runtime, so only "make dist", which creates the runtime, trains them.
+# An AOT cache works only with the Java runtime that created it. "make dist" creates the image's runtime and its caches,
+# so "make build" skips the caches.
 RUN --mount=type=cache,target=/root/.m2,sharing=locked make build AOT=no && make dist
 
 FROM scratch AS dist

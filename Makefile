@@ -2,7 +2,7 @@
 #   M=registry-server   build only this module and its dependencies (check, fmt)
 #   T=KvEndpointTest    run only this test class or pattern (check, unit, it, soak, fuzz)
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
-#   MINUTES=20          the duration of each soak test (soak); each fuzz target runs for a quarter of it (soak, fuzz)
+#   MINUTES=20          run each soak test for this long, and each fuzz target for a quarter as long (soak, fuzz)
 #   SITES=2             start two datacenters (run)
 #   AOT=no              skip the AOT caches, which saves 15 seconds (build, it)
 #   DOCKER=podman       the container engine (images, images-test)

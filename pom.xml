@@ -72,7 +72,7 @@
     <skipUnitTests>${skipTests}</skipUnitTests>
     <!-- The tags of slow tests. `make soak` clears this property and selects one tag. -->
     <registry.excludedGroups>soak,bench</registry.excludedGroups>
-    <!-- Each module chooses the order that starts its slowest test classes first, so that the forks finish together. -->
+    <!-- A module can override this order to start its slowest test classes first, so that the forks finish together. -->
     <surefire.runOrder>alphabetical</surefire.runOrder>
     <registry.home>${maven.multiModuleProjectDirectory}/target/registry</registry.home>
     <!-- Use only the C1 compiler. The tests finish before C2 pays off, and need half the CPU time without it. -->
@@ -156,7 +156,7 @@
         <artifactId>jraft-core</artifactId>
         <version>${jraft.version}</version>
         <exclusions>
-          <!-- The project has its own transport and its own RocksDB version. ASM is not excluded, because JRaft's replicator needs it. -->
+          <!-- These JRaft dependencies are not needed: the project has its own transport and its own RocksDB version. ASM is not excluded, because JRaft's replicator needs it. -->
           <exclusion>
             <groupId>com.alipay.sofa</groupId>
             <artifactId>bolt</artifactId>
@@ -398,7 +398,7 @@
           <configuration>
             <argLine>${test.jvm}</argLine>
             <skipTests>${skipUnitTests}</skipTests>
-            <!-- The tests spend much of their time waiting, so there are more forks than cores. -->
+            <!-- The tests spend much of their time waiting, so four forks help even on a host with fewer cores. -->
             <forkCount>4</forkCount>
             <trimStackTrace>true</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
@@ -525,7 +525,7 @@
                   <id>default-testCompile</id>
                   <configuration>
                     <compilerArgs combine.self="override"/>
-                    <!-- javac also compiles the test helpers that this class uses. -->
+                    <!-- Compile only the selected test class. javac also compiles the test helpers that the class uses. -->
                     <testIncludes>
                       <testInclude>**/${unit.class}.java</testInclude>
                       <!-- JUnit loads this extension by name. -->

@@ -99,7 +99,7 @@ cpu_time() {
 }
 
 # Waits until the command $2... succeeds. On a busy host this can take a long time, so there is no fixed timeout. The wait
-# fails with the message $1 when the agents have been runnable for less than 3 of the last 30 seconds.
+# fails with the message $1 if the agents are idle: running or waiting for a CPU for less than 3 of the last 30 seconds.
 await() {
     failure=$1 tries=0 before=0
     shift
@@ -108,7 +108,7 @@ await() {
         tries=$((tries + 1))
         if [ $((tries % 150)) = 0 ]; then
             now=$(cpu_time)
-            # The total decreases when a process exits, so a decrease does not mean that the agents are idle.
+            # The total CPU time drops when a process exits, so a drop does not mean that the agents are idle.
             if [ "$now" -ge "$before" ] && [ $((now - before)) -lt 3000 ]; then
                 skip "$failure"
             fi

@@ -34,7 +34,7 @@ aria-labelledby="title" font-family="system-ui, sans-serif" font-size="15">
 
 
 def bar(y, name, ratio, better):
-    """Returns the SVG elements of one row. The ratio is printed on the side of the axis that the bar leaves free."""
+    """Returns the SVG elements of one row. The bar and the ratio label are on opposite sides of the axis."""
     length = round(math.log2(float(ratio)) * PIXELS_PER_DOUBLING) * (1 if better == 'Higher' else -1)
     color, anchor, offset = ('better', 'end', -8) if length >= 0 else ('worse', 'start', 8)
     return (f'  <text x="10" y="{y + 15}">{html.escape(name)}</text>\n'

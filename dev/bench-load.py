@@ -61,7 +61,7 @@ end
 
 
 class Cluster:
-    """The agents of one program, on a loopback network of their own."""
+    """A cluster of Consul or registry agents that runs on its own loopback network."""
 
     def __init__(self, program, network, directory, setup):
         servers, has_client, self.is_secure = setup
@@ -131,7 +131,7 @@ class Cluster:
         return ticks / os.sysconf('SC_CLK_TCK')
 
     def start_load(self, operation):
-        """Starts a load generator that runs until it receives SIGINT."""
+        """Starts a load generator that runs until it receives SIGINT, or for at most one hour."""
         path = f'{self.directory}/load'
         self.first_number += 10_000_000
         if operation == 'DNS read':
@@ -153,7 +153,7 @@ class Cluster:
             index = call(watcher, 'GET', '/v1/kv/bench/watched').headers['X-Consul-Index']
             while time.monotonic() < end:
                 send(watcher, 'GET', f'/v1/kv/bench/watched?index={index}')
-                # There is no way to observe that the query has started to block.
+                # Give the query time to start blocking, because the client cannot observe when it does.
                 time.sleep(0.005)
                 start = time.monotonic()
                 send(writer, 'PUT', '/v1/kv/bench/watched', str(start))
@@ -225,7 +225,7 @@ def call(connection, method, path, body=None):
 
 
 def compare(setup, programs):
-    """Prints the rows of one setup."""
+    """Benchmarks the programs with one entry of SETUPS, and prints the results as table rows."""
     with contextlib.ExitStack() as stack:
         clusters = []
         for i, program in enumerate(programs):

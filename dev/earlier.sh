@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the previous version of the agent in the directory $1, for the rolling upgrade tests. The previous version is
-# the latest release tag (v*) or, before the first release, the commit in dev/earlier-version. It uses the libraries of
-# target/registry. Does nothing if that version is already built. Requires JAVA_HOME.
+# the latest release tag (v*) or, before the first release, the commit in dev/earlier-version. The build uses the
+# libraries of target/registry. The script does nothing if that version is already built. Requires JAVA_HOME.
 set -eu
 
 to=$1

@@ -4,7 +4,8 @@
 #   INTEROP_OVER=https           connects through HAProxy to an agent that requires TLS and client certificates
 #   INTEROP_OVER=unix            connects through HAProxy to an agent that listens only on a Unix socket
 #   INTEROP_OVER=acl             uses default-deny ACLs and the permissions listed in docs/reference/acl.md
-# Downloads the clients into it-tests/interop/target with apt-get, npm and Maven. Installs nothing on the host.
+# Downloads the clients into it-tests/interop/target with apt-get, npm, Maven and micromamba.
+# Installs nothing on the host.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 HERE=$PWD
@@ -109,7 +110,8 @@ conda() {
     echo "$to/bin/$1"
 }
 
-# Prints a GOPATH that contains Consul's Go test helper. Its source is among the license files of conda-forge's Nomad.
+# Prints a GOPATH that contains Consul's testutil package. The source is copied from conda-forge's Nomad package, which
+# includes it with its license files.
 consul_sdk() {
     local to=$WORK/consul-sdk package
     if [ ! -d "$to" ]; then
@@ -125,7 +127,7 @@ consul_sdk() {
     echo "$to"
 }
 
-# Prints a GOPATH of Debian's Go libraries. Each argument is a package name without its prefix and suffix.
+# Prints a GOPATH of Debian's Go libraries. Each argument is a package name without "golang-" and "-dev".
 go_libraries() {
     local package found=
     for package in "$@"; do

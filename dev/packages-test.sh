@@ -3,7 +3,8 @@
 # guides. Each test host is a Debian root file system without Java that runs systemd in its own namespaces. Requires
 # root, debootstrap and rpm. The first run downloads Debian's packages.
 #   dev/packages-test.sh          runs all parts
-#   dev/packages-test.sh PART...  runs some parts, in this order: one article cluster haproxy upgrade alerts rpm migration
+#   dev/packages-test.sh PART...  runs only the named parts. Name them in this order:
+#                                 one article cluster haproxy upgrade alerts rpm migration
 #   EARLIER=/DIR dev/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -290,7 +291,7 @@ part_cluster() {
 }
 
 # Checks that registry-haproxy rejects an invalid configuration, reloads a valid one, and restarts after SIGKILL.
-# Requires the cluster part.
+# part_cluster must run first.
 part_haproxy() {
     on_host web2 'input=/etc/registry-haproxy.yaml
         cp $input valid.yaml
@@ -307,7 +308,7 @@ part_haproxy() {
     say 'haproxy: ok'
 }
 
-# Upgrades the cluster under load. Requires the cluster part.
+# Upgrades the cluster under load. part_cluster must run first.
 part_upgrade() {
     local name version new=$work/new
     dpkg-deb -R "$packages"/registry-agent_*.deb "$new"
@@ -345,7 +346,7 @@ part_upgrade() {
     done
 }
 
-# Evaluates the alert rules against the cluster's metrics. Requires the cluster part.
+# Evaluates the alert rules against the cluster's metrics. part_cluster must run first.
 part_alerts() {
     local prometheus=$base/opt/prometheus/usr/bin api=http://127.0.0.1:9090/api/v1 name
     # Prometheus scrapes the agents over the network.

@@ -44,7 +44,7 @@ unit() {
         "$home/etc/systemd/$1.service"
 }
 
-# Prints the manual page or the completion script ($2) that the class $3 in the jar $1 generates.
+# Prints a manual page or a completion script by running the class $3 from the jar $1. $2 selects the output, such as man or zsh.
 page() {
     "$home/runtime/bin/java" -XX:TieredStopAtLevel=1 -cp "$home/lib/$1" "$3" "$2"
 }
@@ -79,7 +79,8 @@ page registry-cli.jar zsh registry.cli.ManualPages >"$agent/$zsh_completions/_re
 page registry-cli.jar fish registry.cli.ManualPages >"$agent/$fish_completions/registry.fish"
 page registry-cli.jar man registry.cli.ManualPages | gzip -9n >"$agent/usr/share/man/man1/registry.1.gz"
 
-# This package has its own copy of the jars, so that it can be upgraded separately. It uses the agent's Java runtime.
+# The registry-haproxy package has its own copy of the jars, so that it can be upgraded separately. It uses the Java
+# runtime of the registry-agent package.
 mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$bash_completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
     "$haproxy/$lib-haproxy/lib"
 cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
@@ -113,7 +114,7 @@ for package in registry-agent registry-haproxy registry-as-consul; do
 done
 cp -R README.md CHANGELOG.md docs "$agent/usr/share/doc/registry-agent"
 cp -R "$home/etc" "$agent/usr/share/doc/registry-agent/examples"
-# The units are installed in their own directory. Only the optional drop-in file remains as an example.
+# The package installs the units in systemd's directory, so keep only the optional drop-in file as an example.
 rm "$agent/usr/share/doc/registry-agent/examples/systemd"/*.service
 
 # Builds the package $1. The other arguments are additional lines of its control file.
@@ -121,7 +122,7 @@ deb() {
     package=$1 tree=$out/$1
     shift
     chmod -R u=rwX,go=rX "$tree"
-    # This file can contain an ACL token. The .rpm is built from the same tree.
+    # The configuration file can contain an ACL token. The .rpm is built from the same tree, so it gets this mode too.
     [ "$package" != registry-haproxy ] || chmod 600 "$tree/etc/registry-haproxy.yaml"
     mkdir "$tree/DEBIAN"
     for script in postinst prerm postrm; do

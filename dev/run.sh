@@ -31,8 +31,8 @@ taken() {
     return 1
 }
 
-# Sets the variable $1 to the first free port from $2 upward. $3 describes the port's purpose.
 declare -A chosen=()
+# Sets the variable $1 to the first free port from $2 upward. $3 describes the port's purpose.
 port() {
     local wanted=$2 free=$2
     while taken "$free" || [[ -n ${chosen[$free]-} ]]; do
@@ -83,7 +83,7 @@ backend() {
         -m jdk.httpserver -b 127.0.0.1 -p "$((backends[number]))" -d "$backend_dir" -o none
 }
 
-# Prints the body of GET http://127.0.0.1:$1$2 when its status is 200.
+# Prints the body of GET http://127.0.0.1:$1$2. Succeeds only if the status is 200.
 get() {
     local line status=
     exec 3<>"/dev/tcp/127.0.0.1/$1" || return 1
@@ -157,7 +157,7 @@ install_haproxy() {
     fi
     command -v apt-get >/dev/null || die "HAProxy is not installed: install the package haproxy"
     say "installing HAProxy"
-    # In runlevel 1 the package does not start its own service.
+    # RUNLEVEL=1 keeps the package from starting the HAProxy service.
     $sudo env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 sh -c 'apt-get -qq update; apt-get -qq install -y haproxy' >"$dir/apt.log" 2>&1 \
         && command -v haproxy >/dev/null || die "HAProxy could not be installed, see $dir/apt.log"
 }

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Creates two tarballs in target/dist: a portable one from the distribution in $1, which needs an installed Java, and
-# one for this platform from the distribution with a Java runtime in $2. The tarballs are reproducible except for the
-# AOT caches.
+# Creates two tarballs in target/dist. The portable tarball contains the distribution in $1 and needs an installed Java.
+# The tarball for this platform contains the distribution in $2, which includes a Java runtime. The tarballs are
+# reproducible except for the AOT caches.
 set -eu
 version=$(sh dev/version.sh)
 time=$(sh dev/version.sh time)

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Copies the distribution in $1 to $2, and adds a minimal Java runtime for the platform of JAVA_HOME and AOT caches
-# created with that runtime. AOT=no skips the caches. Apart from the caches, the output is reproducible, including
+# Copies the distribution in $1 to $2 and adds a minimal Java runtime for the platform of JAVA_HOME. Then creates the
+# AOT caches with that runtime. AOT=no skips the caches. Apart from the caches, the output is reproducible, including
 # its timestamps.
 set -eu
 

@@ -75,7 +75,7 @@ fi
 
 %posttrans -n registry-agent
 if [ -d /run/systemd/system ]; then
-    # Restart the agent if an older version is running.
+    # Restart the agent if it is running, so that it uses the new version.
     /usr/lib/registry/bin/restart-service || :
 fi
 

@@ -47,7 +47,7 @@ services:
     hostname: server3
     volumes: ["server3:/consul/data"]
 
-  # Each backend, and HAProxy, shares the network namespace of its own client agent, like two processes on one host.
+  # HAProxy and each backend have their own client agent and share its network namespace, as if both ran on one host.
   node1:
     <<: *client
     hostname: node1

@@ -42,7 +42,7 @@ as_unprivileged_user() {
 exec_unprivileged() {
     as_unprivileged_user true \
         || fail "cannot switch from root to user $uid: start the container with --user $uid:$gid, or add the capabilities SETUID and SETGID"
-    # As in Consul's image, an empty value also enables this.
+    # As in Consul's image, the variable takes effect even if its value is empty.
     if [ -n "${CONSUL_ALLOW_PRIVILEGED_PORTS+set}" ]; then
         set -- --inh-caps +net_bind_service --ambient-caps +net_bind_service "$@"
     fi

@@ -1,4 +1,4 @@
-# Runs a Nomad job with workload identity against its own registry agent, whose ACLs deny by default.
+# Runs a Nomad job with workload identity against a dedicated registry agent whose default ACL policy is deny.
 #   nomad-identity.sh NOMAD REGISTRY SCRATCH
 set -u
 . "$(dirname "$0")/common.sh"

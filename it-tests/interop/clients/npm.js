@@ -35,7 +35,7 @@ async function main() {
   assert.strictEqual(await consul.kv.set(name + "/k", "value"), true);
   const pair = await consul.kv.get(name + "/k");
   assert.strictEqual(pair.Value, "value");
-  // The package returns undefined instead of false.
+  // When a check-and-set fails, the npm package returns undefined instead of false.
   assert.ok(!(await consul.kv.set({ key: name + "/k", value: "x", cas: "1" })));
   assert.deepStrictEqual(await consul.kv.keys(name), [name + "/k"]);
 

@@ -6,9 +6,9 @@ info:
     name: Apache-2.0
     identifier: Apache-2.0
   description: |-
-    The HTTP API of a registry agent. It is compatible with Consul 1.9.8; additions are marked "Not in Consul".
+    The HTTP API of a registry agent is compatible with Consul 1.9.8. Additions are marked "Not in Consul".
 
-    A path parameter at the end of a path can contain slashes. Request bodies are parsed as JSON regardless of their
+    A path parameter at the end of a path can contain slashes. Endpoints that expect JSON ignore the request's
     `Content-Type`. Field names are case-insensitive. Unknown fields are rejected, except in the `Definition` of
     a catalog check. Errors are returned as plain text.
     Every endpoint returns 405 for a `HEAD` request, and 200 with an `Allow` header for an `OPTIONS` request.
@@ -82,8 +82,8 @@ paths:
         instead.
         If you register a service or check for such a node directly in the catalog, the node's agent removes it.
 
-        Required ACL: `service:write` to register a service or a service check. `node:write` to create or change the
-        node, to register a node check, or to send a request that has no service or check.
+        Required ACL: `service:write` to register a service or a service check. You need `node:write` to create or
+        change the node, to register a node check, or to send a request that has no service or check.
       parameters:
         - $ref: '#/components/parameters/pretty'
       requestBody:
@@ -109,8 +109,8 @@ paths:
       summary: Deregister a node, service or check
       description: |-
         Removes the service instance with the given `ServiceID`, or the check with the given `CheckID`. If the body has
-        both fields, `CheckID` is ignored. If the body has neither field, removes the node with all of its services and
-        checks.
+        both fields, `CheckID` is ignored. If the body has neither field, the request removes the node with all of its
+        services and checks.
 
         Required ACL: `node:write`.
       parameters:
@@ -655,7 +655,7 @@ paths:
         - name: node-checks
           in: query
           allowEmptyValue: true
-          description: With `service`, also returns changes to the node checks of each node that runs the service or appears in the history of the service.
+          description: With `service`, also returns changes to node checks. This covers the nodes that run the service and the nodes that appear in the service's history.
           schema: {type: string}
         - name: elections
           in: query
@@ -917,7 +917,7 @@ paths:
       description: |-
         Reports whether the agent is ready. Use this endpoint for readiness probes. A server is ready when it is a voter
         and knows the leader.
-        The server must also have caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
+        The server must also have been up to date with the leader at some point in the last three seconds. A client agent is ready when it reaches a
         server that knows the leader. No token is required. Not in Consul.
       responses:
         '200':
@@ -1415,7 +1415,7 @@ paths:
       tags: [agent]
       summary: Run a check immediately
       description: |-
-        Not in Consul. The next scheduled run follows one interval after this run. TTL and alias checks do not
+        Not in Consul. The check then runs again after its usual interval. TTL and alias checks do not
         run periodically, so you cannot run them with this endpoint.
 
         Required ACL: `node:write` for a node check; `service:write` for a service check.
@@ -1645,8 +1645,8 @@ paths:
       tags: [query]
       summary: Execute a prepared query
       description: |-
-        Returns the matching instances that have no critical check. The order is random, except that the instances on
-        the `near` node come first. Blocking queries are not supported.
+        Returns the instances that match the query. By default, instances that have a critical check are excluded. The
+        order is random, except that the instances on the `near` node come first. Blocking queries are not supported.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -1929,8 +1929,8 @@ paths:
       tags: [txn]
       summary: Run a transaction
       description: |-
-        Applies up to 128 operations atomically. If a transaction contains a write, the total size of its results is
-        limited to 1 MiB. A
+        Applies up to 128 operations atomically. If a transaction contains both a write and a KV read, the total
+        size of its results is limited to 1 MiB. A
         read-only transaction is handled as a read: it supports `stale` and `consistent` and is not written to the
         Raft log.
 
@@ -1990,7 +1990,8 @@ paths:
       tags: [snapshot]
       summary: Restore a snapshot
       description: |-
-        Verifies the archive and then atomically replaces the entire replicated state. All indexes increase, so every
+        Verifies the archive and then atomically replaces the cluster's data, including the catalog, the KV store,
+        sessions, prepared queries and ACLs. All indexes increase, so every
         blocking query returns. The archive can be up to 512 MiB in size. Consul snapshots are also accepted. For a
         Consul snapshot, the response lists the imported and skipped entries.
 
@@ -2129,7 +2130,7 @@ paths:
         - $ref: '#/components/parameters/pretty'
         - name: stale
           in: query
-          description: Allows a response even if there is no leader. The responding server returns its own copy of the configuration.
+          description: Allows a response even if there is no leader. For the local datacenter, the agent that receives the request returns the voters that it knows.
           schema: {type: string}
       responses:
         '200':
@@ -3125,7 +3126,7 @@ paths:
       summary: Log in with a JWT
       description: |-
         Verifies a JWT and creates a token with the permissions of all matching binding rules. Returns 403 if the JWT is invalid or
-        the rules grant nothing. The body is limited to 32 KiB.
+        if no binding rule grants any permissions. The body is limited to 32 KiB.
         At most 256 tokens per JWT and 20,000 tokens per auth method can exist at a time.
 
         Required ACL: none.
@@ -3640,8 +3641,8 @@ components:
       in: query
       allowEmptyValue: true
       description: |-
-        Returns only instances whose checks are all passing. You can pass the parameter without a value, or set
-        it to `true`, `1`, `false` or `0`.
+        Returns only instances whose checks are all passing. Pass the parameter without a value, or set
+        it to `true` or `1`. The values `false` and `0` disable the filter.
       schema: {type: string}
     recurse:
       name: recurse
@@ -3921,7 +3922,7 @@ components:
         AuthMethod: {type: string, description: Name of the auth method. Cannot be changed.}
         Selector: {type: string, description: Filter expression that a login must match. It can refer to mapped JWT claims as `value.NAME` and `list.NAME`. An empty selector matches every login.}
         BindType: {type: string, description: '`service`, `node`, `role`, `policy` or `templated-policy`.'}
-        BindName: {type: string, description: 'Name of the identity, role or policy to attach to the token. `${value.NAME}` is replaced with the value of the JWT claim that the auth method maps to NAME. The value is converted to lowercase.'}
+        BindName: {type: string, description: 'Name of the identity, role or policy to attach to the token. `${value.NAME}` is replaced with the value of the JWT claim that the auth method maps to NAME. The value of the claim is converted to lowercase.'}
         BindVars:
           type: object
           description: Variables of a templated policy. Their values can contain the same placeholders as `BindName`.
@@ -4041,7 +4042,7 @@ components:
             properties:
               ID: {type: string}
               Namespace: {type: string}
-          description: Service checks. The session is invalidated when any of these checks becomes critical.
+          description: Service checks. The session is invalidated when any of these checks becomes critical or is removed.
         CreateIndex: {type: integer, format: int64, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, format: int64, description: Raft index of the object's last change.}
     TxnOp:
@@ -4157,7 +4158,7 @@ components:
             type: object
             properties:
               ID: {type: string}
-          description: Service checks. The session is invalidated when any of these checks becomes critical.
+          description: Service checks. The session is invalidated when any of these checks becomes critical or is removed.
     PreparedQuery:
       type: object
       description: A stored service lookup that can be executed over HTTP and DNS.
@@ -4273,7 +4274,7 @@ components:
       type: object
       description: |-
         Load-balancing weights for DNS SRV records and HAProxy. If you omit the whole object, both weights are 1. If you
-        include the object, you must set `Passing` to at least 1, and `Warning` defaults to 0.
+        include the object, you must set `Passing` to at least 1. An omitted `Warning` is then 0.
       properties:
         Passing: {type: integer, description: Weight while all checks are passing.}
         Warning: {type: integer, description: Weight while a check is in the warning state.}
@@ -4453,7 +4454,7 @@ components:
                 description: Kind of component that the problem affects.
               Name: {type: string, description: Name of the affected service or node. Empty for problems with the servers as a group and for failed registrations.}
               Message: {type: string, description: A one-sentence description of the problem.}
-              Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started.}
+              Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started. Null if the time is unknown.}
               Healthy: {type: integer, description: Number of healthy instances.}
               Instances: {type: integer, description: Total number of instances.}
               Suppressed: {type: boolean, description: 'Whether another problem already explains this one. For example, an unreachable node explains why a service on that node is degraded.'}
@@ -4506,7 +4507,7 @@ components:
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}
-        From: {type: string, description: Previous status. Empty if this change added the check or instance.}
+        From: {type: string, description: Previous status. Empty if this change added the check or instance. Also empty for a leader election.}
         To: {type: string, description: New status. Empty if this change removed the check or instance.}
         Output:
           type: string

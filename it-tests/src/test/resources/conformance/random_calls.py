@@ -7,7 +7,8 @@ CONSUL and REGISTRY are the executables. Each runs as a single server or, with -
 the calls. Both use the same configuration, on separate loopback networks (127.x.1.0 and 127.x.2.0).
 
 A sequence is a list of calls generated from a seed. After each write, the state that it may have changed is also read and compared.
-The sequences in sequences.txt run first, followed by generated ones starting at --seed. A sequence stops at its first difference.
+The sequences in sequences.txt run first, followed by generated ones starting at --seed. A sequence stops at its first unintended
+difference, or when the responses to a write differ.
 Each kind of difference is reported once, with a minimized sequence in the format of sequences.txt. Intended differences are listed in
 allow.txt. The script exits with 1 if it finds any others.
 """
@@ -40,7 +41,7 @@ RUN = '00000'
 LAST, EARLIER = 'LAST-ID', 'EARLIER-ID'
 # INDEX is a placeholder for the X-Consul-Index of the previous response. The method "PUT late" sends the body after a delay.
 
-# The token of the agents and of requests without a token. The other tokens are passed as a query parameter.
+# The management token, which is also each agent's agent token and default token. Requests pass other tokens as a query parameter.
 MASTER = '22222222-2222-2222-2222-222222222222'
 RULES = [
     'service_prefix "web" { policy = "write" } node_prefix "" { policy = "read" }',
@@ -164,7 +165,10 @@ class Side:
         return response['rcode'], {}, json.dumps({**records, 'aa': response['aa'], 'tc': response['tc']}).encode()
 
     def send(self, call, run):
-        """Sends one call of a sequence. Substitutes the values specific to this side and run in the request, and normalizes them in the response."""
+        """Sends one call of a sequence.
+
+        Replaces the placeholders in the request with the values of this cluster and run, and normalizes those values in the response.
+        """
         method, path, body = call
         substitutions = [
             (RUN, '%05d' % run),
@@ -312,7 +316,10 @@ class Choices:
         return self.random.random() < probability
 
     def object(self, members, **fixed):
-        """Returns an object with a random subset of the fields. One in four has an unusual value, sometimes under a respelled name."""
+        """Returns an object with a random subset of the fields.
+
+        In one object out of four, one field gets an unusual value. The name of that field is sometimes in a different case style.
+        """
         result = {**fixed, **{name: self.one(*members[name][0]) for name in members if self.chance(0.3)}}
         if self.chance(0.25):
             odd = self.one(*members)
@@ -513,7 +520,7 @@ def effects(call):
 HEADERS = ['content-type', 'x-consul-knownleader', 'x-consul-effective-consistency', 'location', 'allow', 'content-encoding']
 # Fields whose values are not compared.
 IGNORED_VALUES = {'CreateIndex', 'ModifyIndex', 'Index', 'LTime', 'LastContact', 'ContentHash'}
-# Fields that only registry returns. See ConformanceIT.
+# Fields that registry returns and Consul 1.9.8 does not. See ConformanceIT.
 ADDED = {'Since', 'consul-version'}
 ABSENT = '(absent)'
 
@@ -564,7 +571,7 @@ def differences(call, expected, actual):
         return []
     found = [*diff_values(comparable(expected[2]), comparable(actual[2]))]
     found += ['%s: %s != %s' % (name, expected[1].get(name), actual[1].get(name)) for name in HEADERS if expected[1].get(name) != actual[1].get(name)]
-    # If another service already uses a check ID, registry renames the check to ID@SERVICE. Other differences are then only a consequence.
+    # If another service already uses a check ID, registry renames the check to ID@SERVICE. Any other differences result from that, so omit them.
     return [head + each for each in dict.fromkeys([each for each in found if '@' in each] or found)]
 
 
@@ -609,7 +616,7 @@ class Comparison:
                 connection.close()
 
     def run(self, sequence, sync_timeout=SYNC_TIMEOUT_SECONDS):
-        """Runs a sequence and returns the undeclared differences of the first call that has any."""
+        """Runs a sequence until a difference ends it (see run_call). Returns the differences that allow.txt does not declare."""
         self.runs += 1
         found = next(filter(None, (self.run_call(call, sequence, sync_timeout) for call in sequence)), [])
         for side in self.sides:
@@ -617,7 +624,9 @@ class Comparison:
         return self.undeclared(found)
 
     def run_call(self, call, sequence, sync_timeout):
-        """Runs one call and returns the differences that end the sequence: undeclared ones, or any that leave the two states diverged."""
+        """Runs one call and returns the differences that end the sequence.
+
+        A difference ends the sequence if it is not declared as known, or if it leaves the two sides in different states."""
         waits = self.wait(call)
         found = self.send(call, sync_timeout)
         indexes = [side.index for side in self.sides]
@@ -675,7 +684,7 @@ def text(sequence):
 
 
 def sequences(arguments):
-    """Yields the name and the calls of each sequence."""
+    """Yields the name and the calls of each sequence: first those in sequences.txt, then random ones."""
     with open(os.path.join(HERE, 'sequences.txt')) as file:
         for number, block in enumerate(file.read().strip().split('\n\n'), 1):
             yield 'sequence %d' % number, [tuple((line.split(' | ', 2) + [None])[:3]) for line in block.splitlines()]

@@ -2,7 +2,7 @@
 #
 # The agent reads this file first and then the *.hcl and *.json files in /etc/consul.d, whose settings take precedence.
 # Put service and check definitions there, one file per service.
-#   systemctl reload registry    applies changes to services, checks and watches
+#   systemctl reload registry    applies changes to reloadable keys, such as services, checks and watches
 #   systemctl restart registry   applies all other changes
 
 # The agent's persistent state. Keep it on a local disk, and never share it between nodes.

@@ -16,7 +16,7 @@ import java.time.Duration;
  *     automatically
  * @param serverStabilizationTime how long a new server must stay caught up before it becomes a
  *     voter. In addition, a voter counts as failed only after it has been unresponsive for this
- *     long, and for at least 10 seconds.
+ *     time or for 10 seconds, whichever is longer.
  */
 public record AutopilotConfig(
         boolean cleanupDeadServers,

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * developer.hashicorp.com/consul/api-docs/health.
  *
  * @param since the time at which the check entered its current status, or null if unknown. The time
- *     comes from the clock of the agent that ran the check.
+ *     comes from the clock of the agent that ran the check, or from the leader's clock if the
+ *     registration did not include a time.
  * @param interval the time between runs as a Go duration, or an empty string if the check does not
  *     run periodically
  * @param timeout the timeout of a run as a Go duration, or an empty string for the default

@@ -40,8 +40,8 @@ public record Txn(List<Op> ops) {
 
         /**
          * Returns whether this operation is a write. An unknown verb does not count as a write. If
-         * more than one of the KV, node, service and check fields is set, only the first counts.
-         * Servers authorize and execute only that field.
+         * more than one of the KV, node, service and check fields is set, only the first in that
+         * order counts. Servers authorize and execute only that field.
          */
         boolean writes() {
             if (kv != null) {

@@ -29,8 +29,8 @@ import registry.server.state.Op;
 
 /**
  * Converts the ACL tokens, policies and roles in Consul's snapshots and Raft log to state store
- * operations. It also converts the log entries that delete these objects, auth methods or binding
- * rules.
+ * operations. It also converts the log entries that delete tokens, policies, roles, auth methods or
+ * binding rules.
  */
 final class AclImporter {
     /**

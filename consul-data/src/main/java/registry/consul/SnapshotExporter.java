@@ -106,7 +106,8 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
         }
         for (AuthMethod method : state.table(AuthMethodTables.METHODS).rows().values()) {
             SortedMap<String, @Nullable Object> row = fields(method);
-            // Consul stores the configuration as the JSON that the client sent.
+            // Use the field names of the JSON API, because Consul stores the configuration exactly
+            // as the client sent it.
             row.put("Config", Json.mapper().convertValue(method.config(), Map.class));
             sink.accept(MessageType.ACL_AUTH_METHOD, row);
         }

@@ -138,7 +138,7 @@ public final class AgentProcess implements AutoCloseable {
 
         /**
          * Sets a data directory that is kept when the agent is closed. By default, the agent uses a
-         * temporary directory that is deleted.
+         * temporary directory and deletes it on close.
          */
         public Builder dataDir(Path directory) {
             dataDir = directory;

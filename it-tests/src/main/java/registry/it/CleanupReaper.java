@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CleanupReaper {
     /**
-     * The reaper's script. It collects commands until this JVM exits and standard input is closed,
-     * and then runs them. To survive Ctrl-C, the script runs in a separate session and ignores
-     * termination signals.
+     * The reaper's script. It reads commands from standard input, which is closed when this JVM
+     * exits. It then runs them in reverse order. To survive Ctrl-C, the script runs in a separate
+     * session and ignores termination signals.
      */
     private static final String SCRIPT =
             """
@@ -54,7 +54,7 @@ public final class CleanupReaper {
         }
     }
 
-    /** Kills the process when this JVM exits, unless its PID has been reused. */
+    /** Kills the process when this JVM exits, unless another process has reused the PID. */
     public static void killOnExit(Process process) {
         runOnExit(
                 "[ \"$(%s)\" = %s ] && kill -9 %d"

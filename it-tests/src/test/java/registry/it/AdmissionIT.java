@@ -26,10 +26,10 @@ import registry.common.tls.TlsFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Tests who may connect to a server's RPC port at each step of the TLS and gossip encryption
- * guides. The server logs at startup what access it gives to peers that lack the gossip key. The
- * test verifies that such peers get exactly that access. It also verifies that a client agent that
- * follows the same guide keeps working.
+ * Tests which peers may connect to a server's RPC port at each step of the TLS and gossip
+ * encryption guides. The server logs at startup what access it gives to peers that lack the gossip
+ * key. The test verifies that such peers get exactly that access. It also verifies that a client
+ * agent that follows the same guide keeps working.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class AdmissionIT {

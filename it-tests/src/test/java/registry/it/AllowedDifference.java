@@ -67,7 +67,8 @@ record AllowedDifference(String id, Kind kind, String reason) {
 
     /**
      * Reads the file of allowed differences and returns its entries by ID, in file order. Lines
-     * that start with {@code random} are skipped.
+     * that start with {@code random} are skipped, because they apply only to randomly generated
+     * requests.
      */
     static Map<String, AllowedDifference> read(Path file) throws IOException {
         var entries = new LinkedHashMap<String, AllowedDifference>();

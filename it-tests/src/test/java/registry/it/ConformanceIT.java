@@ -92,8 +92,8 @@ final class ConformanceIT {
     private enum Via {
         HTTP,
         /**
-         * The requests go through a client agent that is connected to a single server. They include
-         * the blocking queries, which take twenty seconds.
+         * The requests go through a client agent that is connected to a single server. This route
+         * also replays the blocking queries, which take twenty seconds.
          */
         CLIENT,
         HTTPS,
@@ -182,8 +182,8 @@ final class ConformanceIT {
      */
     private static void replay(Path responses, Via via) throws Exception {
         Path directory = responses.getParent();
-        // Invoke the CLI through a symlink named "consul". Usage messages contain the command's
-        // name, and they must match the recorded messages.
+        // Invoke the CLI through a symlink named "consul". Usage messages contain the command name
+        // and must match the messages recorded from Consul.
         Path consul = Files.createSymbolicLink(directory.resolve("consul"), Launcher.registry());
         if (via == Via.WAN) {
             replayAcrossDatacenters(directory, consul, responses);

@@ -178,8 +178,8 @@ final class DamagedDatabaseIT {
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
-                // Skip these assertions for a truncated manifest, which may still be usable and
-                // then needs no repair.
+                // A truncated manifest may still be usable, so the agent does not always repair the
+                // database in that case.
                 assertThat(victim.agent().log()).contains("replaced damaged database");
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }

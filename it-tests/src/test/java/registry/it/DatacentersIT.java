@@ -158,9 +158,8 @@ final class DatacentersIT {
     }
 
     /**
-     * Verifies that two datacenters that use gossip encryption without TLS federate only while they
-     * have a gossip key in common. The test starts its own servers, which initially have different
-     * keys.
+     * Verifies that two datacenters federate only while they have a gossip key in common. The test
+     * starts its own servers, which do not use TLS and initially have different keys.
      */
     @Test
     void federatesOnlyWhileGossipKeyIsShared() throws Exception {

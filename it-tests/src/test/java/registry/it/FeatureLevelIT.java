@@ -131,8 +131,8 @@ final class FeatureLevelIT {
     }
 
     /**
-     * Waits until, on at least one server, the latest "recorded feature levels" log line lists
-     * levels that match the regular expression {@code levels}.
+     * Waits until at least one server has logged feature levels that match the regular expression
+     * {@code levels}. Only the latest "recorded feature levels" line of each server counts.
      */
     private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
         await().atMost(TIMEOUT)

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
 /**
  * A generator of malformed HTTP requests, many of them mutations of recorded valid requests. The
  * requests never refer to the baseline data (names that start with {@code keep}) and never stop the
- * agent. Their checks target only 127.0.0.1 or placeholder host names such as {@code x}.
+ * agent. The health checks that they register target only the loopback address or placeholder host
+ * names such as {@code x}.
  */
 final class FuzzInputs {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -252,8 +253,8 @@ final class FuzzInputs {
 
     /**
      * Returns a recorded request with a corrupted body. The body is either truncated or has some
-     * bytes replaced with random values. A body that may contain the address of a check is always
-     * truncated, because replacing bytes could make the agent connect to another host.
+     * bytes replaced with random values. A body that may contain a health check's target address is
+     * always truncated, because replacing bytes could make the agent connect to another host.
      */
     private Input cutOrFlippedBody() {
         Seed seed = seedWithJson();

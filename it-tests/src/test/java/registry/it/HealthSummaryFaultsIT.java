@@ -285,7 +285,7 @@ final class HealthSummaryFaultsIT {
                 "The cluster has no leader",
                 CRITICAL,
                 "1 of 3 servers is available, but a quorum requires 2. Servers s1 and s2 are unreachable");
-        // Stale data remains available, even after the page is loaded again.
+        // Without a leader, the web UI still shows stale data, even after a page reload.
         browser.open(uiNode.client().agent() + "/ui/#/services");
         browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");

@@ -51,9 +51,9 @@ final class HttpFloodIT {
     private static AgentProcess client;
 
     /**
-     * A set of connections that each send {@code prefix} once, and then send {@code repeated} in a
-     * loop for as long as the agent accepts input. A connection is reopened when the agent closes
-     * it.
+     * A set of connections that flood the agent. Each connection sends {@code prefix} once, and
+     * then sends {@code repeated} in a loop for as long as the agent accepts input. A connection is
+     * reopened when the agent closes it.
      */
     private record Flood(String name, int connections, String prefix, String repeated) {
         Flood(String name, int connections, String request) {

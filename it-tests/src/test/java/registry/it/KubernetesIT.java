@@ -29,10 +29,11 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Simulates the StatefulSet in {@code deploy/kubernetes} without Kubernetes.
  *
- * <p>Each pod runs the image's entry point in its own network and mount namespaces. It has the
- * manifest's arguments, environment and user, a read-only root file system and no capabilities. A
- * pod gets a new address every time it starts. A shared hosts file replaces the DNS records of the
- * headless service. Probes come from a separate host, as a kubelet's probes do.
+ * <p>Each pod runs the image's entry point in its own network and mount namespaces. The arguments,
+ * environment and user come from the manifest. The root file system is read-only, and all
+ * capabilities are dropped. A pod gets a new address every time it starts. A shared hosts file
+ * replaces the DNS records of the headless service. Probes come from a separate host, as a
+ * kubelet's probes do.
  */
 @Tag("soak")
 class KubernetesIT {

@@ -147,8 +147,8 @@ final class LockIT {
     }
 
     /**
-     * The child process must be terminated if the session cannot be renewed. The agent may be cut
-     * off from the servers, and they may already have released the lock.
+     * The child process must be terminated if the session cannot be renewed. The servers may
+     * already have released the lock, for example if the agent is cut off from them.
      */
     @Test
     void terminatesChildWhenSessionCannotBeRenewed() throws Exception {

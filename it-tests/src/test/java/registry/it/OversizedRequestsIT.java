@@ -18,8 +18,9 @@ import registry.common.client.RegistryClient;
 
 /**
  * Tests how a client agent and a server handle oversized input. Long, unique names in anonymous
- * requests must not accumulate in memory, so the tests send enough of them to fill the heap. An
- * oversized service registration must be rejected without blocking other services.
+ * requests must not accumulate in memory, so the tests send enough names to fill the heap if the
+ * names were retained. An oversized service registration must be rejected without blocking other
+ * services.
  */
 final class OversizedRequestsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

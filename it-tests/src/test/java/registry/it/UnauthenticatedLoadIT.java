@@ -48,10 +48,10 @@ final class UnauthenticatedLoadIT {
     private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * The minimum interval between new attack connections, which allows at most 500 connections per
-     * second in total. The interval grows by {@code NANOS_PER_BYTE} for each byte that an attacker
-     * sends right after connecting, which limits that traffic to 20 MB per second. The attackers
-     * are rate limited because they share the CPUs with the agents.
+     * The minimum interval between new attack connections. The attackers share the CPUs with the
+     * agents, so together they are limited to 500 connections per second. The interval grows by
+     * {@code NANOS_PER_BYTE} for each byte that an attacker sends right after connecting. This
+     * limits that traffic to 20 MB per second.
      */
     private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 

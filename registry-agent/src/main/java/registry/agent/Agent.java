@@ -58,8 +58,8 @@ import registry.server.snapshot.SnapshotEndpoint;
 /**
  * The agent process that runs on a node. This class owns all of the agent's components.
  *
- * <p>The constructor creates the components in dependency order, {@link #start} starts them, {@link
- * #leaveCluster} performs a graceful leave, and {@link #close} closes them in reverse order.
+ * <p>The constructor creates the components in dependency order. {@link #start} starts them, and
+ * {@link #close} closes them in reverse order. {@link #leaveCluster} performs a graceful leave.
  */
 public final class Agent implements AgentControl, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Agent.class);
@@ -91,8 +91,9 @@ public final class Agent implements AgentControl, AutoCloseable {
      * Runs an agent and blocks until it shuts down.
      *
      * <p>Unlike Consul, the agent exits with 0 after a shutdown signal even if it does not leave
-     * the cluster. Consul's exit code of 1 makes a stopped systemd unit or container appear to have
-     * failed. A second shutdown signal halts the process immediately with exit code 1.
+     * the cluster. Consul exits with 1 in that case, which makes a stopped systemd unit or
+     * container appear to have failed. A second shutdown signal halts the process immediately with
+     * exit code 1.
      *
      * @return the exit code: 0 after a graceful leave or a signal, otherwise 1
      * @throws ConfigException if the agent cannot start because of its configuration, its data

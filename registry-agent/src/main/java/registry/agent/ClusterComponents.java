@@ -53,8 +53,8 @@ final class ClusterComponents {
     final @Nullable Server server;
 
     /**
-     * The directory of remote datacenters. It is null on a client agent, and if {@code
-     * retry_join_wan} is empty.
+     * The directory of remote datacenters. It is null if this is a client agent or if
+     * {@code retry_join_wan} is empty.
      */
     private final @Nullable WanDirectory datacenters;
 
@@ -231,8 +231,9 @@ final class ClusterComponents {
     }
 
     /**
-     * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or
-     * empty if none was rejected. Servers that have already been discovered are ignored.
+     * Returns the reason why this server or a {@code retry_join_wan} server rejected a handshake
+     * between the two, or empty if no handshake was rejected. Servers that have already been
+     * discovered are ignored.
      */
     Optional<String> datacenterRejection() {
         return datacenters == null ? Optional.empty() : datacenters.rejectionReason();

@@ -35,10 +35,10 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     /**
      * Starts the monitor thread.
      *
-     * @param port a supplier of the current problem with the gossip port, if there is one. The
+     * @param port supplies the current problem with the gossip port, or empty if there is none. The
      *     supplier may block.
-     * @param datacenter a supplier of the reason why a connection to a remote datacenter was
-     *     rejected, if there is one
+     * @param datacenter supplies the reason why a connection to a remote datacenter was rejected,
+     *     or empty if none was rejected
      * @param listener the consumer that receives all current warnings whenever they change. The map
      *     key is the kind of warning, such as {@code disk}.
      */

@@ -52,7 +52,7 @@ final class AgentConnection implements AutoCloseable {
     private @Nullable RegistryClient client;
     private boolean isAnonymous;
 
-    /** Creates a connection. No file is read and no request is sent until it is first used. */
+    /** Creates a connection. It reads no files and sends no requests until it is first used. */
     AgentConnection(Flags flags, Terminal terminal) {
         this.flags = flags;
         this.terminal = terminal;

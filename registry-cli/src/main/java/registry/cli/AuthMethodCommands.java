@@ -23,7 +23,7 @@ final class AuthMethodCommands {
     private static final String METHOD_PATH = "/v1/acl/auth-method";
     private static final String RULE_PATH = "/v1/acl/binding-rule";
 
-    /** Maps each auth method flag to the JSON field that it sets. */
+    /** The JSON field that each auth method flag sets. {@code -config} is handled separately. */
     private static final Map<String, String> METHOD_FIELDS =
             Map.of(
                     "name",

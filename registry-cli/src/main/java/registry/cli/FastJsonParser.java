@@ -131,8 +131,8 @@ final class FastJsonParser {
     }
 
     /**
-     * Skips whitespace, then consumes the next character if it is {@code c}. Returns whether it
-     * did.
+     * Skips whitespace, then consumes the next character if it is {@code c}. Returns whether the
+     * character was consumed.
      */
     private boolean skip(char c) {
         skipWhitespace();

@@ -208,7 +208,7 @@ final class LockSession implements AutoCloseable {
         return pair.path("Flags").bigIntegerValue().toString().equals(flags);
     }
 
-    /** Destroys the session. If the request fails, the session expires after its TTL. */
+    /** Destroys the session. If the request fails, the session expires after twice its TTL. */
     @Override
     public void close() {
         ended = true;

@@ -12,7 +12,7 @@ final class ManualPages {
     static final HelpPages PAGES = new HelpPages(Main.class, "registry", Main.COMMANDS);
 
     private static final String INTRODUCTION =
-            "Each command also prints this information with `-h`. For environment variables, exit codes and output formats, see [CLI conventions](cli-conventions.md).";
+            "To show the help for a command in your terminal, run the command with `-h`. For environment variables, exit codes and output formats, see [CLI conventions](cli-conventions.md).";
 
     private ManualPages() {}
 

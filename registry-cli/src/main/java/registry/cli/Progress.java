@@ -65,7 +65,10 @@ final class Progress implements AutoCloseable {
         }
     }
 
-    /** Erases the status line, and waits until that is done so that later output is not erased. */
+    /**
+     * Erases the status line. Blocks until the line is gone, so that later output is not erased
+     * with it.
+     */
     @Override
     public void close() {
         if (thread == null) {

@@ -18,8 +18,8 @@ import registry.common.client.UrlQuery;
  */
 record SemaphoreLock(LockSession session, String prefix, int limit) implements ClusterLock {
     /**
-     * The value of the KV {@code Flags} field that marks semaphore keys for Consul clients:
-     * 0xe0f69a2baa414de0.
+     * The value of the KV {@code Flags} field by which Consul clients recognize semaphore keys. In
+     * hexadecimal, the value is 0xe0f69a2baa414de0.
      */
     static final String FLAGS = "16210313421097356768";
 

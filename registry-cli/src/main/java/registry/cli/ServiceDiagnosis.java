@@ -93,8 +93,8 @@ record ServiceDiagnosis(
     }
 
     /**
-     * Returns the summary's entry for the service, or Jackson's {@code MissingNode} if the service
-     * has no instances.
+     * Returns the service's entry in the summary's {@code Problems} list, which exists even if the
+     * service is healthy. Returns Jackson's {@code MissingNode} if the service has no instances.
      */
     private JsonNode serviceProblem() {
         return summary.path("Problems")

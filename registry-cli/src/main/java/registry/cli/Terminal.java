@@ -11,7 +11,8 @@ import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
- * The standard streams and environment variables of a command. Tests substitute their own.
+ * The standard streams and environment variables of a command. Tests create an instance with their
+ * own streams and variables.
  *
  * @param isOutTty whether standard output is an interactive terminal
  * @param isErrTty whether standard error is an interactive terminal

@@ -2,7 +2,7 @@
 #   source <(registry completion bash)
 _registry() {
     local line=${COMP_LINE:0:COMP_POINT} words current prefix candidate
-    # COMP_WORDS is also split at = and :, so split the line again. The appended character keeps an empty last word.
+    # COMP_WORDS is also split at = and :, so split the line again. The appended "_" preserves an empty last word.
     # shellcheck disable=SC2162 # Backslash escapes must be processed.
     IFS=$' \t' read -a words <<<"${line}_"
     current=${words[-1]%_}

@@ -164,9 +164,9 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Applies a new configuration. Changes to the paths or the metrics address are logged and
-     * ignored until the controller restarts. The running components keep their original values, and
-     * the generated HAProxy configuration must use the same paths as those components.
+     * Applies a new configuration. Changes to the paths or the metrics address are logged and take
+     * effect only after a restart. The running components keep using the original paths, so the
+     * generated HAProxy configuration must use them too.
      */
     void updateConfig(ControllerConfig config) {
         notifier.reloading();

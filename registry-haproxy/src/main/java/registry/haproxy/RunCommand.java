@@ -67,8 +67,8 @@ final class RunCommand {
         } catch (IOException e) {
             LOG.warn("failed to stop cleanly: error=\"{}\"", e.toString());
         }
-        // Halt explicitly so that a requested stop exits with 0. The JVM's exit code would be 128
-        // plus the signal number.
+        // Halt explicitly so that a requested stop exits with 0. Otherwise, the JVM would exit with
+        // 128 plus the signal number.
         AsyncLogStream.awaitWritten();
         Runtime.getRuntime().halt(controller.hasFailed() ? HaproxyMain.EXIT_FAILURE : 0);
     }

@@ -186,8 +186,8 @@ final class ControllerDrainTest extends ControllerFixture {
         await().atMost(10, SECONDS)
                 .untilAsserted(
                         () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
-        // Restart HAProxy while the instance is in maintenance, so that it loads the server with
-        // weight 0.
+        // Restart HAProxy while the instance is in maintenance. The new HAProxy process then loads
+        // the server with weight 0.
         registry.putRaw("web", "w2", entry.formatted(2, "critical"));
         await().atMost(10, SECONDS).until(() -> file().contains(":20002 id 2 weight 0 "));
         MasterCli.Processes before = processes();

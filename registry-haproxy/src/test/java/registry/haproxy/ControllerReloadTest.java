@@ -39,7 +39,7 @@ final class ControllerReloadTest extends ControllerFixture {
             registry.put("web", "w1", "127.0.0.1", two.port());
             awaitServing(two.port());
             // The instance on the old port still responds but is no longer registered, so the idle
-            // clients must reach the new one.
+            // clients must reach the instance on the new port.
             for (Socket client : clients) {
                 assertThat(request(client, "/", "")).startsWith("HTTP/1.1 200").endsWith("two");
                 client.close();

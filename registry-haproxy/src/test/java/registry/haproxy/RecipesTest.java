@@ -65,7 +65,7 @@ final class RecipesTest {
     @TempDir Path root;
     private SSLContext tls;
 
-    /** An address, host and path through which a client reaches a service in HAProxy. */
+    /** The port, host name and path that a client uses to reach a service through HAProxy. */
     private record Target(String service, int port, boolean tls, String host, String path) {}
 
     @TestFactory

@@ -62,7 +62,8 @@ public final class StubRegistry implements AutoCloseable {
     }
 
     /**
-     * Registers a passing instance. The ID and address are not validated, so they can be malicious.
+     * Registers a passing instance. The ID and address are not validated, so a test can pass
+     * malicious values.
      */
     synchronized void put(String service, String id, String address, long port) {
         putRaw(

@@ -21,9 +21,10 @@ public final class IgnoredParams {
     public static final String PARAM = "_ignored";
 
     /**
-     * The pattern that an ignored parameter's name must match to be reported to the server. All
-     * parameters of write routes match it. A URL has at most 1,000 parameters, so limiting the
-     * length of each name also limits the size of the reported list.
+     * The pattern that an ignored parameter's name must match to be reported to the server. The
+     * name of every parameter that a write route accepts matches this pattern. A URL has at most
+     * 1,000 parameters, so limiting the length of each name also limits the size of the reported
+     * list.
      */
     private static final Pattern NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9_-]{0,31}");
 

@@ -107,9 +107,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Returns the retriable error for an unresponsive server. If this client forwards requests, the
-     * error message includes the server's address. That server is usually the leader, but it can be
-     * a follower for a stale read.
+     * Returns the retriable error for an unresponsive server. If this client forwards requests from
+     * one server to another, the error message includes the receiver's address. The receiver is
+     * usually the leader, but it can be a follower for a stale read.
      */
     private ApiException unresponsiveError() {
         return forwards

@@ -44,8 +44,8 @@ public record RequestLimits(BodyLimits bodies) {
         checkLength("RPC method", request.route().name(), MAX_HEADER_LENGTH);
         checkLength("client address", request.client(), MAX_HEADER_LENGTH);
         checkLength("name in the path", request.name(), MAX_LOOKUP_LENGTH);
-        // Most queries reject a body, because a blocking query would keep it in memory while it
-        // waits.
+        // Most query routes do not accept a request body, because the body would stay in memory for
+        // as long as a blocking query waits.
         RpcRoute route = request.route();
         if (request.body().length > 0
                 && route.kind() == RpcRoute.Kind.QUERY

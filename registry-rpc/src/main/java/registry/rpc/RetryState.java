@@ -54,8 +54,8 @@ public final class RetryState {
     private final long leaderWaitTimeoutNanos;
 
     /**
-     * The cutoff time for extending the retry deadline, as a {@link System#nanoTime} value. A slow
-     * attempt that fails after this time does not extend the deadline.
+     * The {@link System#nanoTime} until which a slow attempt that fails restarts the leader wait
+     * timeout. After this time, slow attempts no longer restart the timeout.
      */
     private final long resetCutoffNanos;
 
@@ -71,8 +71,8 @@ public final class RetryState {
      * @param maxServerLeaderWaitMillis how long a server may itself wait for a leader during one
      *     attempt; must not be negative
      * @param maxProcessingTime how long a server may need to respond, such as the wait time of a
-     *     blocking query. It is used only to limit the period in which a slow attempt can extend
-     *     the retry deadline.
+     *     blocking query. Once this time and a grace period have passed, a slow attempt no longer
+     *     extends the retry deadline.
      */
     public RetryState(
             @Nullable RequestId requestId,

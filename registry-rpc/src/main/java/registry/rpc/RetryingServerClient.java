@@ -42,15 +42,15 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     private static final Logger log = LoggerFactory.getLogger(RetryingServerClient.class);
 
     /**
-     * The time to keep retrying a request while no leader is available, unless {@link RetryState}
-     * resets the deadline. Matches the default of Consul's {@code rpc_hold_timeout}.
+     * How long a request is retried while no leader is available, unless {@link RetryState} resets
+     * the deadline. The value matches the default of Consul's {@code rpc_hold_timeout}.
      */
     public static final int LEADER_WAIT_TIMEOUT_MILLIS = 7_000;
 
     /**
-     * The longest time that a server is expected to need for a write. Once a write has been pending
-     * for somewhat longer than this, {@link RetryState} stops extending its retry deadline. The
-     * write timeout is a separate limit, which {@link RemoteServer} enforces.
+     * The longest time that a server is expected to need for a write. After this time and a grace
+     * period have passed, {@link RetryState} stops extending the write's retry deadline. The write
+     * timeout is a separate limit, which {@link RemoteServer} enforces.
      */
     private static final Duration MAX_WRITE_PROCESSING_TIME = Duration.ofSeconds(30);
 

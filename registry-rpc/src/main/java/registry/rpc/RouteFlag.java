@@ -25,8 +25,8 @@ public enum RouteFlag {
      */
     OF_SERVICE,
     /**
-     * The path ends in a node name. If the token may not read the node, the response must not
-     * reveal whether it exists.
+     * The path ends in a node name. If the token may not read that node, the response must not
+     * reveal whether the node exists.
      */
     OF_NODE,
     /** The handler sees all rows, not only those that the caller's token may read. */
@@ -40,9 +40,9 @@ public enum RouteFlag {
     /** The body may be too large for memory, so the handler streams it. */
     UPLOAD,
     /**
-     * The route reads the replicated state. If the request has no body, a server first tries to
-     * serve it on the thread that parsed its headers. Avoiding the handoff to another thread saves
-     * a third of the CPU time.
+     * The route reads the replicated state. For a request without a body, a server first tries to
+     * respond on the thread that parsed the headers. Avoiding the handoff to another thread saves a
+     * third of the CPU time.
      */
     READ,
     /**

@@ -8,8 +8,8 @@ import org.junit.jupiter.api.Test;
 
 class ChunkWriterTest {
     /**
-     * The number of responses that are never fetched. It is larger than the per-client response
-     * quota.
+     * The number of responses that are never fetched. This number exceeds the per-client limit on
+     * concurrent large responses.
      */
     private static final int UNFETCHED_RESPONSES = 64;
 

@@ -201,8 +201,8 @@ class ArchitectureTest {
                                                             .equals("java.util.random")));
 
     /**
-     * Deterministic code may call only deterministic code. Otherwise, a helper without the
-     * annotation would escape the determinism rules.
+     * Deterministic code may call other server code only if that code is also deterministic.
+     * Otherwise, a helper without {@code @Deterministic} would escape the determinism rules.
      */
     @ArchTest
     static final ArchRule deterministicCodeCallsOnlyDeterministicCode =

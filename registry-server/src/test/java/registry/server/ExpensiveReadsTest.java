@@ -79,8 +79,8 @@ class ExpensiveReadsTest {
     static Stream<ServerRequest> expensiveReads() {
         return Stream.of(
                 getTree("k"),
-                // The two KV reads have small, cached responses. They are still expensive, because
-                // computing their index visits every key with the prefix.
+                // The next two reads have small, cached responses. They are still expensive,
+                // because computing their index visits every key with the prefix.
                 read("GET /v1/kv/", "k", "recurse"),
                 read("GET /v1/kv/", "k", "keys"),
                 read("GET /v1/catalog/nodes", "", "filter=Node matches \"a{100}\""),

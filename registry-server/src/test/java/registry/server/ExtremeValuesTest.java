@@ -159,7 +159,8 @@ class ExtremeValuesTest {
                     entry("HealthCheckDefinition.TTL", strings("10s")),
                     entry("NodeChecks", List.of("[]")),
                     entry("ServiceChecks", List.of()),
-                    // Query names must be unique. A query without a name can always be created.
+                    // Query names must be unique. Include the empty name, because a query without a
+                    // name never conflicts with another query.
                     entry("PreparedQuery.Name", strings("", "a", "b")),
                     entry("PreparedQuery.Session", List.of()),
                     entry("Template.Type", strings("", "name_prefix_match")),

@@ -373,8 +373,8 @@ class PermissionsTest {
     }
 
     /**
-     * Calls every route with a read-only token, using each combination of several request bodies
-     * and names in the path. None of these calls may append to the Raft log.
+     * Calls every route with a read-only token, once for each combination of a sample path
+     * parameter and a sample request body. None of these calls may append to the Raft log.
      */
     @Test
     void callerWithoutWritePermissionCannotAppendToLog() {

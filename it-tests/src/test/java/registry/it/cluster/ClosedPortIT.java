@@ -103,8 +103,8 @@ final class ClosedPortIT {
     }
 
     /**
-     * Blocks the incoming or outgoing connections of each server in turn. Writes may fail only on a
-     * server whose outgoing connections are blocked, and the error must name the blocked port.
+     * Blocks the incoming or outgoing RPC connections of each server in turn. Writes may fail only
+     * on a server whose outgoing connections are blocked, and the error must name the blocked port.
      */
     @Tag("soak")
     @ParameterizedTest

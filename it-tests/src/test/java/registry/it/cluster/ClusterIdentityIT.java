@@ -316,8 +316,8 @@ final class ClusterIdentityIT {
             awaitCluster(client, "second recovery", "production");
 
             // Stop the recovered cluster before starting the old servers, so that the old servers
-            // never learn that they were replaced. The client must not return to them, even though
-            // they are among its join addresses.
+            // never learn that they were replaced. The client must not rejoin the old cluster, even
+            // though its join addresses include the old servers.
             cluster.kill(List.of(client, cluster.node("s1")));
             cluster.servers().subList(1, 3).forEach(Node::spawn);
             awaitCluster(cluster.node("s2"), "production", "second recovery");

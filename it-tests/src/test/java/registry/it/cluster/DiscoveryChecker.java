@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  *       test.
  *   <li><b>Accurate staleness.</b> A response must not claim to be fresher than it is. An index
  *       becomes outdated when any agent returns a higher index. A response with an outdated index
- *       must report an age ({@code X-Consul-LastContact}) that is at least as long as the index has
- *       been outdated, minus a tolerance.
+ *       must report its age in {@code X-Consul-LastContact}. The age must be at least the time
+ *       since the index became outdated, minus a tolerance.
  * </ol>
  *
  * <p>Times are values of {@link System#nanoTime}. This class is thread-safe.
@@ -198,8 +198,8 @@ final class DiscoveryChecker {
 
     /**
      * Returns whether the response comes from the cluster under test. Records a violation if the
-     * response lists an unknown instance, or if it lacks the marker instance that identifies this
-     * cluster.
+     * response lists an unknown instance. For a query sent at or after {@code markerRequiredSince},
+     * the response must also list the marker instance that identifies this cluster.
      */
     private boolean checkCluster(Source source, long sent, Response response) {
         Set<String> foreign = difference(response.passing(), knownInstances);

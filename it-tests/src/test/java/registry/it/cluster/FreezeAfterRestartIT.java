@@ -101,8 +101,8 @@ final class FreezeAfterRestartIT {
         frozen.forEach(Node::resume);
         long resumed = System.nanoTime();
         for (Node node : killed) {
-            // On an overloaded host, an agent may still be starting when the freeze ends. Wait for
-            // it, so that the measured time does not include its startup.
+            // On an overloaded host, an agent may still be starting when the freeze ends. Wait
+            // until the agent is ready, so that the measured time does not include its startup.
             node.agent().awaitReady();
         }
         long ready = System.nanoTime();

@@ -127,8 +127,8 @@ final class GossipIT {
     }
 
     /**
-     * Verifies that a short outage does not mark a node as failed, which would invalidate its
-     * sessions and remove its services from discovery.
+     * Verifies that a short outage does not mark a node as failed. A failed node would lose its
+     * sessions, and its services would be removed from discovery.
      */
     @Test
     void outageUnderFiveSecondsDoesNotMarkNodeAsFailed() throws Exception {
@@ -174,7 +174,7 @@ final class GossipIT {
 
     /**
      * Simulates a replay attack. Without the gossip key, an attacker cannot forge datagrams but can
-     * still capture and resend those of a member.
+     * still capture and resend a member's datagrams.
      */
     @Test
     void failedMemberRejoinsAfterRestartButNotAfterReplayAttack() throws Exception {

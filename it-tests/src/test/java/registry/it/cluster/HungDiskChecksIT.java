@@ -69,8 +69,8 @@ final class HungDiskChecksIT {
             }
             awaitStatusOfAllChecks(observer, hung, "critical");
 
-            // A leadership transfer starts a new Raft term. JRaft must fsync the new term, so JRaft
-            // blocks on a server with a hung disk. Check results from that server must still reach
+            // A leadership transfer starts a new Raft term. On a server with a hung disk, JRaft
+            // blocks while it fsyncs the new term. Check results from that server must still reach
             // the catalog.
             transferLeadership(leader, observer);
             for (Node node : hung) {

@@ -36,9 +36,9 @@ import registry.it.Soak;
 
 /**
  * Checks for resource leaks. Runs three servers, two client agents, HAProxy and {@code
- * registry-haproxy} while keys, registrations, sessions and check results change continuously. The
- * resource usage of each process must not grow, and no request may fail. The samples are written to
- * {@code target/long-run.csv}.
+ * registry-haproxy} while keys, registrations, sessions and check results change continuously.
+ * After a warm-up, the resource usage of each process must not grow beyond a tolerance. No request
+ * may fail. The samples are written to {@code target/long-run.csv}.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)

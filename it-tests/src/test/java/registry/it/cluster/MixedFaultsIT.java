@@ -143,8 +143,8 @@ final class MixedFaultsIT {
                                 discovery);
                 discovery.startInstances();
                 discovery.addMarker(cluster.awaitLeader());
-                // Run the workloads before the discovery checker starts to enforce its deadline,
-                // because the first requests to a new agent are slow.
+                // The first requests to a new agent are slow. Warm up the agents with the workloads
+                // before the discovery checker starts to enforce its deadline.
                 workloads.forEach(Workload::start);
                 awaitRounds(watchers);
                 discovery.expect("the start", List.of(), List.of());

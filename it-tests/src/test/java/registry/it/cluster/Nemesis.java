@@ -151,8 +151,8 @@ final class Nemesis {
      *
      * <p>If the cluster keeps its quorum, this method also measures the time until a write
      * succeeds. For a fault that tests service discovery, the method then waits for discovery to
-     * converge. For other faults, it waits in only half of the cases, so some faults end before the
-     * cluster has detected them.
+     * converge. For other faults, the method waits for convergence only half of the time, so some
+     * faults end before the cluster has detected them.
      */
     private void holdFault(Fault faultType, List<Node> victims) {
         long startNanos = System.nanoTime();
@@ -517,7 +517,7 @@ final class Nemesis {
     }
 
     /**
-     * Returns whether a stale read on the node finds the last key that {@code timeToWrite} wrote.
+     * Returns whether a stale read on the node finds the key of the last acknowledged probe write.
      * On an overloaded host, a restarted server can take a minute to catch up, because it must
      * first replay its Raft log.
      */

@@ -73,8 +73,8 @@ final class ReconciliationIT {
                         "{\"Node\":\"c1\",\"CheckID\":\"serfHealth\"}",
                         "{\"Node\":\"c1\"}")) {
             put(c2, "/v1/catalog/deregister", deregistration);
-            // The agent watches its own node in the catalog. Without that watch, the repair could
-            // have to wait up to five minutes for the next full sync.
+            // The agent restores the entry quickly because it watches its own node in the catalog.
+            // Otherwise, the next full sync would restore it, up to five minutes later.
             long restoreMillis = millisUntil(Duration.ofSeconds(30), this::assertFullyRegistered);
             System.out.printf(
                     "%s deregistered through the catalog API: restored after %d ms%n",

@@ -26,8 +26,8 @@ final class ResourceUsage {
     private record MonitoredProcess(long pid, Path dataDir, List<long[]> samples) {}
 
     /**
-     * A measured resource and the amount by which it may grow without counting as a leak. If 10% of
-     * the earlier usage is more than this amount, the limit is 10% instead.
+     * A measured resource and the amount by which it may grow without counting as a leak. Growth of
+     * up to 10% is always tolerated, even if it exceeds this amount.
      */
     private enum Metric {
         MEMORY("memory (MB)", 12),

@@ -20,8 +20,8 @@ final class SharedCluster {
     private SharedCluster() {}
 
     /**
-     * Returns the cluster, which is started on the first call. Removes network faults, resumes or
-     * restarts all nodes, and blocks until all of them are ready and see each other.
+     * Returns the cluster, which is started on the first call. Removes network faults, resumes
+     * paused nodes and restarts stopped ones. Blocks until all nodes are ready and see each other.
      */
     static synchronized Cluster healthy() {
         Cluster shared = cluster;

@@ -128,8 +128,8 @@ final class AgentConfigurationPage {
                         "Reason");
         page.heading(2, "Ignored keys")
                 .paragraph(
-                        "The agent accepts these Consul keys so that existing files keep working, but they have no effect."
-                                + " It logs a warning if one of them has a value other than its default."
+                        "These Consul keys have no effect. The agent accepts them so that existing files keep working."
+                                + " The agent logs a warning if one of these keys has a non-default value."
                                 + " To check your files, run `registry validate -from-consul DIRECTORY`.")
                 .table(
                         reasons(settings.stream().filter(Setting::isIgnored).toList()),

@@ -29,8 +29,8 @@ import registry.it.Launcher;
 import registry.it.docs.OpenApi.Operation;
 
 /**
- * Validates the OpenAPI document, and validates the requests and responses of a real server against
- * it.
+ * Tests that the OpenAPI document is valid, and that a real server's requests and responses conform
+ * to the document.
  */
 final class OpenApiIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -12,7 +12,8 @@ import registry.it.Launcher;
 
 /**
  * Checks that the generated pages in {@code docs/reference} match their sources. With {@code
- * -Dregistry.updateReference=true}, which {@code make reference} sets, it rewrites them instead.
+ * -Dregistry.updateReference=true}, which {@code make reference} sets, the test rewrites the pages
+ * instead.
  */
 final class ReferenceIT {
     private static final Path REPOSITORY = Path.of("..");

@@ -200,8 +200,10 @@ record ChangeScenarios(HaproxyEnvironment site) {
      * all instances are critical.
      *
      * @param keepFailed the number of requests that failed with the {@code keep} policy
-     * @param dropMillis the time until requests started to fail with the {@code drop} policy
-     * @param afterMillis the time until requests started to fail with the {@code after} policy
+     * @param dropMillis the time from failing the checks until requests started to fail with the
+     *     {@code drop} policy
+     * @param afterMillis the time from failing the checks until requests started to fail with the
+     *     {@code after} policy
      * @param recoveredMillis the time until requests succeeded again with both {@code drop} and
      *     {@code after}, measured from when the checks were set back to passing
      */

@@ -21,7 +21,7 @@ final class EchoClient implements AutoCloseable {
 
     private static final int READ_TIMEOUT_MILLIS = 60_000;
 
-    // These are the frame types, flags and error codes of RFC 9113.
+    // These are the frame types, flags and error codes of HTTP/2 (RFC 9113).
     private static final int DATA = 0;
     private static final int HEADERS = 1;
     private static final int RST_STREAM = 3;

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  *
  * <ul>
  *   <li>30 recursive KV reads that return 10 MB each;
- *   <li>700 reads of a single large value;
+ *   <li>700 KV reads that return one large value each;
  *   <li>400 uploads that never send the last byte of their body.
  * </ul>
  *

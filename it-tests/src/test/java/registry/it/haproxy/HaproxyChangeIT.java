@@ -110,9 +110,9 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that {@code registry-haproxy} rewrites its status report in the KV store if the
-     * stored report is outdated after an agent restart. The cluster's health summary depends on
-     * this report. {@code registry-haproxy} must keep using the same session, because the report
+     * Verifies that {@code registry-haproxy} rewrites its status report in the KV store when it
+     * finds an outdated report there after an agent restart. The cluster's health summary depends
+     * on this report. {@code registry-haproxy} must keep using the same session, because the report
      * would briefly disappear if the session were replaced.
      */
     @Test

@@ -128,7 +128,8 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Starts {@code registry-haproxy} and HAProxy without backends and without periodic reloads.
+     * Starts {@code registry-haproxy} and HAProxy. Does not start any backend servers and does not
+     * reload HAProxy periodically.
      *
      * @param agent the agent to use, which {@link #close} leaves running so that several
      *     environments can share it
@@ -194,9 +195,9 @@ final class HaproxyEnvironment implements AutoCloseable {
 
     /**
      * Writes the configuration file of {@code registry-haproxy} with the given service entries.
-     * Does not notify a running process. The entries are indented automatically. If {@code
-     * services} also contains a top-level {@code publish} section, the caller must indent them
-     * instead.
+     * Does not notify a running process. This method indents the entries, unless {@code services}
+     * also contains a top-level {@code publish} section. In that case, the caller must indent the
+     * entries.
      */
     void writeServices(String services) {
         writeConfig(
@@ -489,8 +490,8 @@ final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Returns how many of the expected instances HAProxy serves. First waits up to 90 seconds for
-     * all of them, because an instance may briefly fail HAProxy's health check on an overloaded
+     * Returns how many of the expected instances HAProxy serves. Waits up to 90 seconds for HAProxy
+     * to serve all of them, because an instance may briefly fail its health check on an overloaded
      * host.
      */
     int countServed(List<Instance> expected) {

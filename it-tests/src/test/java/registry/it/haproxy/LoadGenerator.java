@@ -47,7 +47,7 @@ final class LoadGenerator implements AutoCloseable {
      *
      * @param scheduledNanos the {@link System#nanoTime} at which the request was scheduled to start
      * @param failure the kind of failure, such as {@code status-503} or {@code read-timeout}, or an
-     *     empty string if the response had status 200
+     *     empty string if the response was complete and had status 200
      */
     record Sample(long scheduledNanos, long latencyNanos, String text, String failure) {
         boolean isSuccess() {

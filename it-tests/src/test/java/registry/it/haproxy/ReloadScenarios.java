@@ -125,7 +125,7 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
 
     /**
      * Replaces an instance, then kills HAProxy and starts it again. Returns a description of each
-     * error in the first 60 requests.
+     * error in the first 60 requests. An instance that serves none of them also counts as an error.
      */
     List<String> restartHaproxy(RunningProcesses running) {
         Instance old = site.instances().getFirst();

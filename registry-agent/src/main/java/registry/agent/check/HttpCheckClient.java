@@ -37,8 +37,8 @@ public record HttpCheckClient(
         long deadline,
         int maxBytes) {
     /**
-     * The number of body bytes after which reading stops. The rest can be skipped because only the
-     * HTTP status code determines whether the check passes.
+     * The number of bytes after which the client stops reading a response body. The rest can be
+     * skipped because only the HTTP status code determines whether the check passes.
      */
     private static final long MAX_BODY_BYTES = 1 << 20;
 

@@ -108,8 +108,8 @@ public record AgentConfig(
             @Nullable Locality locality) {}
 
     /**
-     * The bind addresses, the address that is advertised to other agents, and the tagged addresses
-     * by name.
+     * The addresses of this agent: its bind addresses, the address that it advertises to other
+     * agents, and its tagged addresses, keyed by name.
      */
     public record Addresses(
             String bind, String serfLan, String advertise, SortedMap<String, String> tagged) {}

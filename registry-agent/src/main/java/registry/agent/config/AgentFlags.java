@@ -28,7 +28,10 @@ public final class AgentFlags {
         return flags;
     }
 
-    /** Returns one line per flag, in the form {@code -name=<value> description}. */
+    /**
+     * Returns one line per flag, in the form {@code -name=<value> description}. Boolean flags are
+     * shown without a value.
+     */
     public static String options() {
         var text = new StringBuilder();
         FLAGS.forEach((flag, setting) ->

@@ -254,8 +254,8 @@ record ConfigBinder(
                 "bootstrap_expect cannot be %d. Must be greater than or equal to zero",
                 expect);
         throwIf(expect > 0 && !server, "'bootstrap_expect > 0' requires 'server = true'");
-        // The next two messages are Consul's and say "> 0". A value of 1 is still accepted, because
-        // it is equivalent to 'bootstrap = true'.
+        // The next two checks accept a value of 1, because it is equivalent to 'bootstrap = true'.
+        // Their messages say "> 0" only to match Consul's text.
         throwIf(expect > 1 && devMode, "'bootstrap_expect > 0' not allowed in dev mode");
         throwIf(
                 expect > 1 && bootstrap,
@@ -439,8 +439,8 @@ record ConfigBinder(
     }
 
     /**
-     * Returns a metrics destination, or null if it is not set. {@code legacyKey} is the top-level
-     * key of Consul 0.x.
+     * Returns a metrics destination, or null if it is not set. If {@code key} is not set in the
+     * telemetry section, uses {@code legacyKey}, the top-level key of Consul 0.x.
      */
     private @Nullable HostPort target(Settings telemetry, String key, String legacyKey) {
         String text =

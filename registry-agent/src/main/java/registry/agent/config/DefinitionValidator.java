@@ -142,9 +142,9 @@ public final class DefinitionValidator {
 
     /**
      * Validates the IP version of tagged addresses. {@code lan_ipv4} and {@code wan_ipv4} must be
-     * IPv4 addresses, and {@code lan_ipv6} and {@code wan_ipv6} must be IPv6 addresses. Other tags
-     * are not checked. As in Consul, the HTTP API reports a mismatch with status 500 instead of
-     * 400.
+     * IPv4 addresses, and {@code lan_ipv6} and {@code wan_ipv6} must be IPv6 addresses. Other
+     * tagged addresses are not checked. As in Consul, the HTTP API reports an invalid address with
+     * status 500 instead of 400.
      */
     public static Optional<String> validateTaggedAddresses(
             SortedMap<String, ServiceAddress> addresses) {

@@ -18,8 +18,8 @@ import registry.agent.config.ValueType.Section;
 public record LoadedConfig(
         AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
     /**
-     * Returns the keys whose values differ between this configuration and {@code next} and that
-     * cannot be changed without a restart.
+     * Compares this configuration with {@code next} and returns the changed keys that require a
+     * restart.
      */
     public List<String> changesRequiringRestart(LoadedConfig next) {
         var changed = new ArrayList<String>();

@@ -30,8 +30,8 @@ public final class ServiceDefinitionParser {
         // the default.
         Weights weights = body.optional("Weights", Weights.class);
         ServiceDefinition service = body.record(ServiceDefinition.class);
-        // Ignore the extra fields that some clients written for Consul 1.6 and earlier send.
-        // The fields "Service" and "Datacenter" also appear when a client reuses the output of
+        // Some clients for Consul 1.6 and earlier send these extra fields, so ignore them. The
+        // fields "Service" and "Datacenter" also appear when a client reuses the output of
         // /v1/agent/services to register a service.
         body.ignore("ServiceWeights", "Service", "Datacenter");
         var checks = new ArrayList<>(service.checks());

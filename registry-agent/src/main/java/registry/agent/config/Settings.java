@@ -186,9 +186,10 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Returns the definition under the key {@code singular}, if any, followed by those in the list
-     * under {@code plural}. Each map key is the path of a definition in the configuration, such as
-     * {@code services[0]}.
+     * Returns the definitions from a pair of keys such as {@code service} and {@code services}. The
+     * definition under {@code singular}, if any, comes before those under {@code plural}. Each key
+     * of the returned map is the path of a definition in the configuration, such as {@code
+     * services[0]}.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {
         var all = new LinkedHashMap<String, Settings>();

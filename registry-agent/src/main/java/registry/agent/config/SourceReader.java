@@ -30,7 +30,10 @@ final class SourceReader {
     private final String format;
     private final Consumer<String> warnings;
 
-    /** The content of one source. {@code file} is null for the command line. */
+    /**
+     * The content of one source. {@code file} is null for command-line flags, including {@code
+     * -hcl}.
+     */
     record Source(String name, @Nullable Path file, JsonNode tree) {}
 
     SourceReader(String format, Consumer<String> warnings) {

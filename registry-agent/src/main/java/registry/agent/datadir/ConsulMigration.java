@@ -71,8 +71,9 @@ public final class ConsulMigration {
     }
 
     /**
-     * Returns the configured node ID if there is one. Otherwise, during an import, returns the ID
-     * from Consul's data directory. Returns an empty string if neither provides a valid ID.
+     * Returns the configured node ID if there is one. If there is none and Consul's data is being
+     * imported, returns the ID from Consul's data directory. Returns an empty string if no valid ID
+     * is found.
      */
     public String nodeId(String configured) throws IOException {
         String id = needed && configured.isEmpty() ? ConsulAgentStateReader.nodeId(dataDir) : "";

@@ -42,7 +42,8 @@ import registry.server.preparedquery.QueryEndpoint;
  */
 final class DnsCatalogCache {
     /**
-     * The cache capacity. An entry is weighted by the size of the response that it was parsed from.
+     * The cache capacity. The size of an entry is estimated as the size of its key plus the size of
+     * the response that it was parsed from.
      */
     private static final long MAX_CACHED_BYTES = Runtime.getRuntime().maxMemory() / 16;
 

@@ -83,9 +83,9 @@ sealed interface QuestionName {
     }
 
     /**
-     * Parses a name that contains none of the {@code KEYWORDS}. Such a name is valid if it is the
-     * domain itself, the short SRV form {@code _service._tag}, or that form's parent {@code _tag}.
-     * Each of these may also specify a datacenter.
+     * Parses a name that contains none of the {@code KEYWORDS}. Three such names are valid: the
+     * domain itself, the short SRV form {@code _service._tag}, and its parent name {@code _tag}.
+     * Each of them may also specify a datacenter.
      */
     private static QuestionName parseWithoutKeyword(
             List<String> labels, int type, String datacenter) {

@@ -33,8 +33,9 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
      * Creates a target from the address of a node or service. Returns null if the address is
      * neither an IP address nor a valid host name.
      *
-     * @param tagged the tagged addresses, or null. An entry such as {@code lan_ipv6} or {@code
-     *     wan_ipv4} supplies the address of the other IP family.
+     * @param tagged the tagged addresses, or null. If {@code address} is IPv4, the {@code lan_ipv6}
+     *     or {@code wan_ipv6} entry supplies the target's IPv6 address. If it is IPv6, the {@code
+     *     lan_ipv4} or {@code wan_ipv4} entry supplies the IPv4 address.
      */
     static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged) {
         byte[] ip = DnsNames.address(address);

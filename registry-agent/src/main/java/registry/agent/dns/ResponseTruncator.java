@@ -60,8 +60,8 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     }
 
     /**
-     * Returns the limits for a UDP query. The size limit is the client's advertised buffer size,
-     * and is reduced further for clients on public networks.
+     * Returns the limits for a UDP query. The size limit is based on the client's advertised buffer
+     * size, and is reduced for clients on public networks.
      */
     static ResponseTruncator udp(
             Message query, int queryBytes, DnsPeer client, AgentConfig.Dns config) {

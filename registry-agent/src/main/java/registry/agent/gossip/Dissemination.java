@@ -49,8 +49,8 @@ class Dissemination {
 
     /**
      * The rate limit for sending the full member table. After this node sends records in a table
-     * comparison, it ignores new comparisons for a period that grows by this amount per member.
-     * With 100 members, the period is five seconds.
+     * comparison, it ignores new comparisons for this interval multiplied by the number of members.
+     * With 100 members, that is five seconds.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -158,7 +158,8 @@ class Dissemination {
 
     /**
      * Sends a message to the neighbors. A message that includes its originator's record goes to all
-     * neighbors. Any other message goes only to the successor in each ring.
+     * neighbors. Any other message goes only to the {@linkplain Neighbors#successors successors}.
+     * In a small cluster, every neighbor is a successor.
      *
      * @param from the process from which this node received the message, or null. The message is
      *     not sent back to that process.
@@ -203,8 +204,9 @@ class Dissemination {
      * Queues an update for the next {@link #flush}.
      *
      * @param from the process that sent the update, or null if it originates from this node
-     * @param canWait whether the update may be delayed for batching. This is true only for an
-     *     update that reports another member as alive and is not a refutation.
+     * @param canWait whether the update may wait until the batch interval has passed since the last
+     *     flush. This is true only for an update that reports another member as alive and is not a
+     *     refutation.
      */
     void enqueue(MemberRecord update, @Nullable UUID from, boolean canWait) {
         pendingUpdates.put(update.name(), update);

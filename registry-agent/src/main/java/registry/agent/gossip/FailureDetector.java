@@ -71,8 +71,8 @@ class FailureDetector {
 
     /**
      * How long this node waits for a heartbeat or a refutation after another member reports a
-     * process as failed. It applies if this node does not probe the process or has never heard from
-     * it.
+     * process as failed. This timeout applies if this node does not probe the process, or has never
+     * received a message from the process.
      */
     static final long REPORTED_FAILURE_TIMEOUT_MILLIS = HEARTBEAT_INTERVAL_MILLIS + 100;
 
@@ -218,7 +218,7 @@ class FailureDetector {
     /**
      * Sends the heartbeats and probes that are due.
      *
-     * @return the processes that have failed, which are no longer monitored
+     * @return the processes that have failed. This detector stops monitoring them.
      */
     List<ProbeTarget> tick() {
         sendHeartbeats();

@@ -63,9 +63,9 @@ public final class GossipMembership implements Membership {
     private static final long LEAVE_TIMEOUT_MILLIS = 5_000;
 
     /**
-     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. A
-     * short delay helps agents that start together. Their first attempt often fails because the
-     * other agent is not listening yet.
+     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. The
+     * value is short because agents often start together. The first attempt then fails if the other
+     * agent is not listening yet.
      */
     private static final long INITIAL_JOIN_BACKOFF_MILLIS = 1_000;
 
@@ -111,7 +111,7 @@ public final class GossipMembership implements Membership {
      */
     private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
 
-    /** The time when the seeds were last contacted, as returned by {@link GossipEventLoop#now}. */
+    /** The time when the last join attempt started, as returned by {@link GossipEventLoop#now}. */
     private volatile long lastJoinAttempt;
 
     /**
@@ -308,8 +308,8 @@ public final class GossipMembership implements Membership {
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
-            // Check whether the gossip port is unavailable, so that the error can name that cause.
-            // Close the channel first, because the channel may have bound the port itself.
+            // If the gossip port is unavailable, report that as the cause. Close the channel first,
+            // because the channel may have bound the port itself.
             close();
             checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);

@@ -34,7 +34,7 @@ record GossipMessage(
         @Nullable KeyringResponse keyringAnswer,
         @Nullable Comparison comparison,
         @Nullable Envelope envelope) {
-    /** The maximum size of a broadcast as JSON, without member records. */
+    /** The maximum size of a JSON-encoded broadcast, not counting its member records. */
     private static final int MAX_BROADCAST_BYTES = 8 << 10;
 
     /**

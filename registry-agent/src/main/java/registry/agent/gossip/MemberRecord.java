@@ -234,9 +234,7 @@ record MemberRecord(
                 since);
     }
 
-    /**
-     * Converts this record to a {@code Peer}, which represents a member outside the gossip package.
-     */
+    /** Converts this record to a {@code Peer}, the type that other packages use for a member. */
     Peer peer() {
         return new Peer(id, name, address, server, rpcPort, state, tags, facts);
     }

@@ -337,8 +337,8 @@ final class MemberTable {
     }
 
     /**
-     * Returns all members except pruned ones, which remain in the table as tombstones so that
-     * gossip cannot bring them back.
+     * Returns all members that are not pruned. Pruned members remain in the table as tombstones, so
+     * that gossip cannot bring them back.
      */
     synchronized List<MemberRecord> visible() {
         return members.values().stream().filter(member -> !member.isPruned()).toList();

@@ -114,8 +114,8 @@ class MembershipProtocol {
     private List<MemberRecord> failed = List.of();
 
     /**
-     * The pending failure reports about members that this node does not probe itself, ordered by
-     * deadline.
+     * The pending failure reports about members that this node does not probe directly. The reports
+     * are ordered by deadline.
      */
     private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
 
@@ -127,7 +127,7 @@ class MembershipProtocol {
 
     /**
      * The time by which this node expects to have caught up on the updates that it missed while it
-     * was unreachable.
+     * was unreachable. It is measured in milliseconds on the protocol's clock.
      */
     private long caughtUpAt;
 
@@ -266,10 +266,12 @@ class MembershipProtocol {
     }
 
     /**
-     * Contacts the next seed, skipping addresses at which a live member is known. This node
-     * requests the seed's full table only if it knows no other live member. Otherwise the two nodes
-     * compare digests of their tables. Without this rule, an overloaded server would have to send
-     * its full table to every node that considers it failed.
+     * Contacts the next seed, skipping addresses at which a live member is known.
+     *
+     * <p>This node requests the seed's full member table only if it knows no other live member.
+     * Otherwise, the two nodes compare digests of their tables. This protects an overloaded server,
+     * which would otherwise have to send its full table to every node that has marked the server as
+     * failed.
      */
     private void contactNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
@@ -330,7 +332,7 @@ class MembershipProtocol {
         }
     }
 
-    /** Creates a new version of this node's record and queues it for the neighbors. */
+    /** Creates a new version of this node's record and queues it to be sent to the neighbors. */
     private void announce() {
         MemberRecord localRecord = node.nextVersion();
         table.putLocal(localRecord);
@@ -384,8 +386,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether a datagram is addressed to this process. A datagram with a different receiver
-     * may have been replayed.
+     * Returns whether a datagram is addressed to this process. A datagram that is addressed to
+     * another process may be a replay.
      */
     private boolean isForThisProcess(Datagram datagram) {
         return datagram.receiver().equals(node.id());
@@ -525,10 +527,10 @@ class MembershipProtocol {
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
                 // Another live process (the holder) already has the sender's name or node ID, so
-                // send the holder's record to the sender. A sender at a different address then
-                // contacts the holder to resolve the conflict. A sender at the holder's address has
-                // usually exited, and this message was delayed. If such a sender is still running,
-                // it refutes the holder's record.
+                // send the holder's record to the sender. If the two have different addresses, the
+                // sender then contacts the holder to resolve the conflict. If they have the same
+                // address, this is usually a delayed message from a process that has exited. If
+                // that process is in fact still running, it refutes the holder's record.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -692,8 +694,8 @@ class MembershipProtocol {
 
     /**
      * Discards the pending failure reports, and gives members more time to refute new ones. This
-     * method is called after this node was stalled or was reported as failed. The node may have
-     * missed refutations in the meantime and needs time to catch up.
+     * method is called after this node was stalled, or has refuted incorrect gossip about itself.
+     * The node may have missed other members' refutations and needs time to catch up.
      */
     private void resetSuspicions() {
         suspicions.clear();
@@ -746,8 +748,9 @@ class MembershipProtocol {
         }
         for (MemberRecord earlier : conflicts) {
             if (update.replaces(earlier)) {
-                // This call matters only if the earlier process had a different name. If the name
-                // is the same, the update has already replaced its record.
+                // Mark the earlier process as failed or left. This is needed only if that process
+                // had a different name, because otherwise the update has already replaced its
+                // record.
                 confirm(earlier.process(), true);
             }
         }

@@ -11,7 +11,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  *       startup, because the reporter may not know yet that the name's holder has exited.
  *   <li>A <em>claim</em> is a direct message from an older process that has the same name or node
  *       ID and a different address. If claims continue for {@link #CONFLICT_TIMEOUT_MILLIS}, this
- *       node must stop. A node that the cluster has already accepted keeps running.
+ *       node must stop, unless the cluster has already accepted it.
  * </ul>
  *
  * <p>All times are in milliseconds. This class is thread-safe.
@@ -26,10 +26,10 @@ final class NameConflictResolver {
     private static final long QUIET_PERIOD_MILLIS = 2_500;
 
     /**
-     * How long an older process must keep claiming this node's name or ID before this node stops,
-     * unless the cluster has already accepted this node. The timeout also limits how long conflict
-     * reports can delay startup. It is longer than the failure detector takes to mark a silent
-     * process as failed.
+     * How long an older process must keep claiming this node's name or ID before this node stops. A
+     * node that the cluster has already accepted keeps running. This timeout also limits how long
+     * conflict reports can delay startup. It is longer than the time that the failure detector
+     * needs to mark a silent process as failed.
      */
     private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
 
@@ -88,7 +88,7 @@ final class NameConflictResolver {
     /**
      * Records that this node currently has neighbors. The node counts as accepted by the cluster
      * 10.5 seconds after it first had neighbors, unless an older process is claiming its name or
-     * ID. A name conflict does not stop an accepted node.
+     * ID. An accepted node keeps running if a name conflict occurs.
      */
     synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {

@@ -29,7 +29,7 @@ record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> successors) {
     private static final int RINGS = 3;
 
     /**
-     * Computes the neighbors of a process, which never include the process itself.
+     * Computes the neighbors of a process. A process is never its own neighbor.
      *
      * @param members the known members; those that are not live are ignored
      */

@@ -26,16 +26,16 @@ final class ProbeTarget {
 
     /**
      * The arrival time of the last message from the process. Before the first message, this is the
-     * time when monitoring began. {@link FailureDetector#suspect} may set that initial value to an
-     * earlier time, so that the process is declared failed sooner.
+     * time when monitoring began. {@link FailureDetector#suspect} may move the initial value back,
+     * so that a process that has never sent a message is declared failed sooner.
      */
     long aliveAt;
 
     boolean wasHeard;
 
     /**
-     * The arrival time of the last UDP heartbeat, or the time when monitoring started if none has
-     * arrived.
+     * The arrival time of the last UDP heartbeat. Until the first heartbeat arrives, this is the
+     * time when monitoring started.
      */
     long heartbeatAt;
 
@@ -46,14 +46,14 @@ final class ProbeTarget {
     boolean heartbeatsMissing;
 
     /**
-     * The time at which probing is scheduled to start, or {@link #NEVER}. Probing starts at that
-     * time regardless of how long the process has been silent.
+     * The time at which probing is scheduled to start, or {@link #NEVER}. Probing starts by that
+     * time even if the process has not been silent for long enough to become a suspect.
      */
     long suspectAt = NEVER;
 
     /**
-     * Whether a refused connection marks the process as failed immediately. Otherwise, the process
-     * is given time to restart.
+     * Whether a refused connection marks the process as failed immediately. If false, the process
+     * is given time to restart, unless it is leaving.
      */
     boolean failsWhenRefused;
 
@@ -65,7 +65,7 @@ final class ProbeTarget {
     long nextProbe;
     int probeRound;
 
-    /** The last time that a connection was refused while the process was being probed. */
+    /** The last time that a connection to the process was refused while it was being probed. */
     long refusedAt = Long.MIN_VALUE / 2;
 
     ProbeTarget(MemberRecord record, InetSocketAddress address, long now) {

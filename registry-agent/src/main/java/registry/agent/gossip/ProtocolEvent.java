@@ -14,7 +14,7 @@ sealed interface ProtocolEvent {
      */
     record Tick(long wallMillis) implements ProtocolEvent {}
 
-    /** A join attempt, with the addresses at which members may be found. */
+    /** An event that requests a join attempt through the given seed addresses. */
     record Seeds(Collection<Seed> seeds) implements ProtocolEvent {}
 
     /** An event that reports that the agent has started. Other members can then see this node. */

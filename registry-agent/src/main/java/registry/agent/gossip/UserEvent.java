@@ -6,8 +6,9 @@ import org.jspecify.annotations.Nullable;
  * A user event, with the JSON format of {@code /v1/event/list} in Consul 1.9.8.
  *
  * @param payload the payload, which is Base64-encoded in JSON; may be null
- * @param nodeFilter a regular expression for node names, or an empty string to match all nodes. The
- *     service and tag filters work the same way.
+ * @param nodeFilter a regular expression for node names, or an empty string to match all nodes.
+ *     Likewise, {@code serviceFilter} matches service names, and {@code tagFilter} matches the tags
+ *     of those services.
  * @param lTime the Lamport time, which orders events; 0 in the response to the client that fired
  *     the event
  */

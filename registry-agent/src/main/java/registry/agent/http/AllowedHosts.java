@@ -75,9 +75,9 @@ final class AllowedHosts {
     }
 
     /**
-     * Returns whether the name is an IP address. Any name whose last label starts with a digit
-     * counts, because no top-level domain does. This also covers unusual notations such as {@code
-     * 127.1} and {@code 0x7f.1}.
+     * Returns whether the name is an IP address. A name whose last label starts with a digit counts
+     * as an address, because no top-level domain starts with a digit. This also covers unusual
+     * notations such as {@code 127.1} and {@code 0x7f.1}.
      */
     private static boolean isAddress(String name) {
         String last = name.substring(name.lastIndexOf('.') + 1);

@@ -33,8 +33,8 @@ final class BodyReader {
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
     /**
-     * The largest body that does not count toward the client's quota. The threshold applies to the
-     * estimated size of the body after decoding.
+     * The size up to which a request body does not count toward the client's quota. It is compared
+     * with the estimated size of the body after decoding.
      */
     private static final int SMALL_BODY_BYTES = 4 << 10;
 
@@ -78,9 +78,8 @@ final class BodyReader {
     }
 
     /**
-     * Drains the body of a request that was rejected based on its headers. If the body were left
-     * unread, a client that sends it after the headers would see a closed connection instead of the
-     * response.
+     * Drains the body of a request that was rejected based on its headers. Otherwise, a client that
+     * is still sending the body would see a closed connection instead of the response.
      *
      * @return whether the connection can be kept open
      */

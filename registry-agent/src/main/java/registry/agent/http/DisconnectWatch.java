@@ -37,7 +37,7 @@ final class DisconnectWatch implements Callback {
     private final Connection connection;
     private final Runnable onDisconnect;
 
-    /** The free space in the connection's buffer, in bytes. */
+    /** The number of read-ahead bytes that still fit in the connection's input buffer. */
     @GuardedBy("this")
     private int freeBytes;
 

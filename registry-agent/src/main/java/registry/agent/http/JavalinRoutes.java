@@ -93,7 +93,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
         var abortable = new AbortableResponse(request, response);
         request.setAttribute(CALL_ATTRIBUTE, new Call(call, abortable));
         // Give Javalin the path of the matched route instead of the request path. The request was
-        // matched with Go's routing rules, and Javalin does not implement those.
+        // matched with Go's routing rules, which Javalin does not implement.
         HttpURI path = HttpURI.from(route.path());
         context().handle(Request.serveAs(request, path), abortable, callback);
     }

@@ -2,7 +2,9 @@ package registry.agent.local;
 
 import registry.rpc.acl.Permission;
 
-/** The ACL check that decides whether an alias check may copy the output of another local check. */
+/**
+ * The ACL lookup that decides whether an alias check may copy the output of another local check.
+ */
 public interface AliasPermissions {
     /**
      * Returns whether a token has a permission. Does not block. If the token has not been resolved

@@ -72,7 +72,8 @@ final class CatalogSync implements AutoCloseable {
 
     /**
      * The delay before the next full sync if a sync has failed or the node is missing from the
-     * catalog. No backoff is needed, because the RPC client already retries for several seconds.
+     * catalog. No backoff is needed, because the RPC client already retries for several seconds. If
+     * the servers reject a registration, {@link #REJECTED_RETRY_DELAY} applies instead.
      */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
@@ -124,9 +125,9 @@ final class CatalogSync implements AutoCloseable {
     private final StripedLocks pushLocks = new StripedLocks();
 
     /**
-     * The state of each group as the servers last acknowledged it. Until the first full sync, the
-     * map contains only the groups in which a service or check has been registered or deregistered
-     * since startup.
+     * The state of each group as the servers last acknowledged it. A group is a service with its
+     * checks, or the node-level checks. Until the first full sync, the map contains only the groups
+     * in which a service or check has been registered or deregistered since startup.
      */
     private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
@@ -184,7 +185,9 @@ final class CatalogSync implements AutoCloseable {
         notifyAll();
     }
 
-    /** Schedules a partial sync of the node and all known groups. Does not block. */
+    /**
+     * Schedules a partial sync of the node and of all known services and checks. Does not block.
+     */
     synchronized void scheduleSync() {
         changed.add(LocalTables.NODE);
         changed.addAll(acknowledged.keySet());
@@ -278,8 +281,8 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Blocks until there is work, and returns the changed groups, or an empty list if a full sync
-     * is due.
+     * Blocks until a group has changed or a full sync is due. Returns the changed groups, or an
+     * empty list if a full sync is due.
      */
     private synchronized Collection<String> awaitChanges() throws InterruptedException {
         long remainingMillis = millisUntilFullSync();
@@ -621,8 +624,8 @@ final class CatalogSync implements AutoCloseable {
     private void sendRegistration(
             String secret, @Nullable NodeService service, List<HealthCheck> checks) {
         Node node = localTables.node();
-        // Send check updates without the node data, so that they succeed even if the node update
-        // is rejected.
+        // Omit the node data from a request that updates only checks. The checks are then updated
+        // even if the servers would reject the node data.
         boolean checksOnly = service == null && !checks.isEmpty();
         boolean withNode = isNodeOutOfSync() && !checksOnly;
         if (withNode && !secret.isEmpty()) {

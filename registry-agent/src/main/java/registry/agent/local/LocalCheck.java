@@ -220,8 +220,8 @@ final class LocalCheck {
     }
 
     /**
-     * Returns how many milliseconds the TTL deadline in the database may be earlier than the
-     * current deadline. This tolerance avoids a database write for every TTL update.
+     * Returns how far, in milliseconds, the TTL deadline in the database may lag behind the current
+     * deadline. This tolerance avoids a database write for every TTL update.
      */
     static long deadlineSlack(Duration ttl) {
         return Math.max(1_000, ttl.toMillis() / 4);

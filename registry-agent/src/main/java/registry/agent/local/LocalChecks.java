@@ -227,8 +227,8 @@ final class LocalChecks implements AutoCloseable {
     /**
      * Copies check failures from the catalog if they are missing from the local database. A failure
      * can reach the catalog but not the disk if the disk hangs or the host loses power. Without
-     * this step, anti-entropy would overwrite the failure after the restart with the older result
-     * from the disk.
+     * this step, the restarted agent would load the older result from the disk, and anti-entropy
+     * would overwrite the failure with it.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
         for (HealthCheck catalogCheck : inCatalog) {

@@ -326,8 +326,9 @@ public final class LocalState implements AutoCloseable {
 
     /**
      * Removes a check. Returns false if the check does not exist. If several services define a
-     * check with this ID, only one check is removed. It is the check that has exactly this ID or,
-     * if there is none, the first one that was renamed to {@code ID@SERVICE}.
+     * check with this ID, only one check is removed. The check that has exactly this ID takes
+     * precedence. If there is none, the first check that was renamed to {@code ID@SERVICE} or
+     * {@code ID@node} is removed.
      */
     public boolean removeCheck(String checkId) {
         awaitLoaded();

@@ -135,7 +135,7 @@ final class LocalTables {
         return checks.get(id);
     }
 
-    /** Returns the same checks as {@link #checksDefinedAs}, as {@link HealthCheck} records. */
+    /** Returns the {@link HealthCheck} of each check that {@link #checksDefinedAs} finds. */
     synchronized List<HealthCheck> checksNamed(String id) {
         return checksDefinedAs(id).stream().map(check -> check.view).toList();
     }
@@ -189,7 +189,7 @@ final class LocalTables {
     /**
      * Computes the result of an alias check whose target is on this node. The result is the worst
      * status among the node-level checks and the checks of the aliased service. The alias check
-     * itself is not counted.
+     * itself is not counted. If the aliased service is not registered, the result is critical.
      */
     synchronized CheckResult evaluateAlias(LocalCheck alias, Predicate<Permission> hasPermission) {
         String service = alias.definition.aliasService();

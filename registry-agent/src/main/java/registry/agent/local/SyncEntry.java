@@ -10,8 +10,8 @@ import registry.api.HealthCheck;
 import registry.api.NodeService;
 
 /**
- * The desired or actual catalog state of one group: a service with its checks, or the node-level
- * checks. Raft indexes are set to 0 so that entries can be compared.
+ * The desired or actual catalog state of one group. A group is either a service with its checks, or
+ * all node-level checks. Raft indexes are set to 0 so that entries can be compared.
  */
 record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> checks) {
     static final SyncEntry EMPTY = of(null, List.of());
@@ -68,9 +68,9 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
     }
 
     /**
-     * Returns a placeholder that contains only the IDs, for a group whose state on the servers is
-     * unknown. The placeholder differs from every real entry, so the next push sends the service
-     * and checks again.
+     * Returns a placeholder that contains only this entry's service and check IDs. It is used when
+     * the entry's state on the servers is unknown. The placeholder differs from every real entry,
+     * so the next push sends the service and checks again.
      */
     SyncEntry unknown() {
         return of(

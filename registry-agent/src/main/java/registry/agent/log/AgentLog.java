@@ -66,8 +66,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     private static final String GOSSIP = "org.jgroups";
 
     /**
-     * The logger for metrics dumps. It logs only at an operator's request, so its output appears
-     * regardless of the configured log level.
+     * The logger for metrics dumps. Its output appears regardless of the configured log level,
+     * because a dump is written only at an operator's request.
      */
     private static final String METRICS_LOGGER = Metrics.class.getName();
 
@@ -197,9 +197,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             context.getLogger(noisyLogger)
                     .setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
         }
-        // Jetty always uses the configured level, even if a log stream requests a more verbose
-        // one. Otherwise sending a line to the stream would make Jetty log another line, in an
-        // endless loop.
+        // Derive Jetty's level from the configured level, even if a log stream requests a more
+        // verbose one. Otherwise sending a line to the stream would make Jetty log another line, in
+        // an endless loop.
         context.getLogger(JETTY).setLevel(threshold(JETTY, configured));
     }
 
@@ -314,7 +314,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
 
     /**
      * The layout for the console and the log file. It omits events below the configured level. Such
-     * events are logged while a log stream (see {@code tap}) uses a more verbose level.
+     * events reach the layout while a log stream (see {@code tap}) uses a more verbose level.
      */
     private static final class LineLayout extends LayoutBase<ILoggingEvent> {
         private final boolean json;
@@ -333,9 +333,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
 
     /**
      * A filter that drops the errors that JRaft logs when a leader has no connection to a peer.
-     * These errors are expected in every failover, because the previous leader is down, and when a
-     * server is added before the leader has connected to it. At trace level, the filter lets them
-     * through.
+     * These errors are expected in every failover, because the previous leader is down. They are
+     * also expected when a server is added before the leader has connected to it. At trace level,
+     * the filter lets them through.
      */
     private static final class FailoverFilter extends TurboFilter {
         @Override

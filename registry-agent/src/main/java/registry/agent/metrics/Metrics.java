@@ -172,8 +172,8 @@ public final class Metrics {
     }
 
     /**
-     * Returns the metrics of the last completed interval. During the first interval after startup,
-     * returns the metrics collected so far.
+     * Returns the current gauges, and the counters and samples of the last completed interval.
+     * During the first interval after startup, returns the counters and samples collected so far.
      */
     public Report report() {
         long currentInterval = clock.millis() / INTERVAL_MILLIS;

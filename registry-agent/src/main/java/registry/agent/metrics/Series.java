@@ -59,7 +59,7 @@ public final class Series {
     /**
      * A clock that follows the wall clock but ignores backward steps. With the plain wall clock, a
      * backward step would stop the reservoir from expiring values until the clock had caught up
-     * again.
+     * again. A forward step is limited to twice the quantile window.
      */
     private static final class ForwardClock extends com.codahale.metrics.Clock {
         private final Clock wallClock;
@@ -163,8 +163,8 @@ public final class Series {
     }
 
     /**
-     * Returns the nearest-rank quantiles of the last ten seconds, or NaN for each if there was no
-     * value in that time.
+     * Returns the nearest-rank quantiles of the last ten seconds. Each quantile is NaN if there was
+     * no value in that time, or if this series does not keep individual values.
      *
      * @param fractions each greater than 0 and at most 1
      */

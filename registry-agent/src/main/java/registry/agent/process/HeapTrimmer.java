@@ -14,9 +14,9 @@ public final class HeapTrimmer {
     private static final long MB = 1 << 20;
 
     /**
-     * The fixed part of the heap growth that is tolerated while the agent is busy. The total
-     * allowance is this amount plus half of {@link #baselineBytes}. It applies to a baseline of up
-     * to {@link #LARGE_HEAP_BYTES}.
+     * The fixed part of the heap growth that is tolerated while the agent is busy. If {@link
+     * #baselineBytes} is at most {@link #LARGE_HEAP_BYTES}, the heap may grow by this amount plus
+     * half of the baseline.
      *
      * <p>The value is large enough that roughly the first 1,000 writes after startup do not trigger
      * a collection. At that stage, one collection would cost as much CPU time as 30 writes.
@@ -24,16 +24,16 @@ public final class HeapTrimmer {
     private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 
     /**
-     * The heap size above which a collection pauses the agent for more than 100 ms. If the heap is
-     * still larger than this after a collection, the next collection is not triggered until the
-     * heap has doubled.
+     * The heap size above which a garbage collection pauses the agent for more than 100 ms. If the
+     * heap still exceeds this size after a collection, this class waits for the heap to double
+     * before it triggers the next one.
      */
     private static final long LARGE_HEAP_BYTES = 80 * MB;
 
     /**
      * The number of consecutive calls to {@code check} without heap growth after which the agent is
-     * considered idle. If the agent is idle and its heap is at most {@link #LARGE_HEAP_BYTES},
-     * {@link #check} allows less heap growth before it runs a collection.
+     * considered idle. While the agent is idle, {@link #check} allows less heap growth before it
+     * runs a collection, unless {@link #baselineBytes} exceeds {@link #LARGE_HEAP_BYTES}.
      */
     private static final int IDLE_CHECKS = 10;
 
@@ -82,9 +82,8 @@ public final class HeapTrimmer {
 
     /**
      * Runs a collection if the heap has grown by more than the allowed amount since the last
-     * collection. The allowance is much smaller while the agent is idle. If the heap was larger
-     * than {@link #LARGE_HEAP_BYTES} after the last collection, the heap is allowed to double,
-     * whether or not the agent is idle.
+     * collection. Much less growth is allowed while the agent is idle. However, a heap that was
+     * larger than {@link #LARGE_HEAP_BYTES} after the last collection may always double in size.
      */
     void check() {
         long currentBytes = heap.getAsLong();

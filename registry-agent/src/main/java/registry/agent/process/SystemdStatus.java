@@ -46,8 +46,8 @@ public final class SystemdStatus implements AutoCloseable {
     /**
      * Marks the agent as ready and enables watchdog pings.
      *
-     * @param api a client for this agent's HTTP API, which is called before each watchdog ping;
-     *     null to skip that check
+     * @param api a client that is used to check that this agent's HTTP API responds before each
+     *     watchdog ping, or null to skip that check
      * @param text the supplier of the status line
      */
     public void ready(@Nullable RegistryClient api, Supplier<String> text) {

@@ -55,7 +55,7 @@ public final class ClusterBinding implements AutoCloseable {
 
     /**
      * The executor that writes the cluster file. Writes run in submission order on a separate
-     * thread, so that a hung disk does not block the binding thread.
+     * thread, so that a hung disk does not block the thread that submits them.
      */
     private final ExecutorService fileWriter =
             new ThreadPoolExecutor(
@@ -142,8 +142,8 @@ public final class ClusterBinding implements AutoCloseable {
      * addresses that servers advertise in gossip and the addresses of the known Raft voters. The
      * voters are included so that an attacker cannot hide a server by forging gossip messages.
      *
-     * <p>The voters are omitted while this agent knows no other gossip member. The agent should not
-     * register in the catalog during that time, because no other member could detect its failure.
+     * <p>The voters are omitted while this agent knows no other gossip member. This keeps the agent
+     * from registering in the catalog at a time when no other member could detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses =
@@ -246,8 +246,8 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Updates which cluster this agent has selected. Returns true if the servers need not be polled
-     * again until the gossip membership changes.
+     * Updates this agent's cluster selection. Returns true if the servers need not be polled again
+     * until the gossip membership changes.
      */
     private boolean update() {
         List<MembershipView.Peer> all = members.all();

@@ -183,8 +183,9 @@ final class ClusterSelector {
     /**
      * Rejects another cluster if it is running at the same time as the agent's own cluster. This is
      * the case if one of the agent's own servers has responded since the other cluster was first
-     * seen. If the other cluster claims to have been recovered from the agent's cluster, the
-     * responding server must also disprove that claim.
+     * seen. The other cluster may claim to have replaced the agent's cluster in a recovery. It is
+     * then rejected only if the response also {@linkplain ServerIdentity#disproves disproves} that
+     * claim.
      */
     private void rejectIfConcurrent(ServerIdentity other, List<Response> localResponses, long now) {
         long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
@@ -213,9 +214,10 @@ final class ClusterSelector {
     }
 
     /**
-     * Selects a cluster for an agent that has none yet. The cluster with the most join addresses
-     * wins. If several clusters tie, the one with the most servers wins. If no join address belongs
-     * to a cluster, a cluster is selected only if no other cluster is visible.
+     * Selects a cluster for an agent that has none yet. The cluster with the most nodes at the
+     * agent's join addresses wins. If several clusters tie, the one with the most servers wins. If
+     * no join address belongs to a cluster, a cluster is selected only if no other cluster is
+     * visible.
      *
      * <p>Returns an empty result if these rules do not yield exactly one cluster, or if none of
      * that cluster's servers responds.

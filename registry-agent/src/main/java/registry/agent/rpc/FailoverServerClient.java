@@ -74,14 +74,14 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     /**
      * A datacenter to query.
      *
-     * @param code the number that identifies this datacenter, or 0 for the local one. It is stored
-     *     in the low six bits of the index that is returned to the caller.
+     * @param code the number that identifies this datacenter, or 0 for the local one. The code is
+     *     stored in the low six bits of the index that is returned to the caller.
      */
     private record Target(ServerClient servers, int code) {}
 
     /**
      * Returns the local datacenter, followed by up to 63 remote ones in order of round-trip time.
-     * Each remote {@link Target#code} is derived from the datacenter's position in alphabetical
+     * The {@link Target#code} of a remote datacenter is derived from its position in alphabetical
      * order, so the code does not change when round-trip times do.
      */
     private List<Target> targets() {

@@ -156,9 +156,9 @@ final class RemoteDatacenterClient extends RpcClient {
 
     /**
      * Returns the remote servers as WAN members, with the addresses at which this server reaches
-     * them. The reported state may be out of date, because an idle client probes the servers only
-     * every 30 seconds. This method also triggers a health check, so that the next call returns
-     * fresher data.
+     * them. The reported state may be out of date, because the servers are probed only every 30
+     * seconds while no requests are sent to them. This method also triggers a health check, so that
+     * the next call returns fresher data.
      */
     List<Member> members() {
         requestHealthCheck();

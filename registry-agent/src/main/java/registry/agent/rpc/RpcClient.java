@@ -208,7 +208,8 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Resets the probe backoff and requests a health check after a connection has opened or closed.
+     * Handles a connection that has opened or closed. Resets the probe backoff of every server, and
+     * requests a health check.
      */
     private void onConnectionChange(PeerConnection connection) {
         candidates.values().forEach(server -> server.backoffMillis = 0);

@@ -199,9 +199,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     private void stopDiscovery(String address) {
-        // This method can run before computeIfAbsent() in resolveAll() has added the dialer to the
-        // map, because the handshake runs on another thread. computeIfPresent() waits for that
-        // call to finish, so it still finds and closes the dialer.
+        // The handshake runs on another thread, so this method can run while resolveAll() is still
+        // adding the dialer to the map. computeIfPresent() waits for that computeIfAbsent() call to
+        // finish, so it still finds and closes the dialer.
         discoveryDialers.computeIfPresent(
                 address,
                 (key, dialer) -> {

@@ -34,13 +34,12 @@ import registry.server.snapshot.SnapshotArchive;
  * renamed atomically to {@code consul-NANOSECONDS.snap}, which is Consul's naming scheme. Old
  * snapshots are deleted only after a new one is complete.
  *
- * @param directory the directory to use if the configuration does not specify a path. In that case,
- *     each snapshot is deleted after the configured command has run.
+ * @param directory the directory to use if the configuration does not specify a path. Without a
+ *     configured path, each snapshot is deleted after the configured command has run.
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**
-     * The pattern of snapshot file names. It limits the digits so that the ID always fits in a
-     * long.
+     * The pattern of snapshot file names. It matches only snapshot IDs that fit in a {@code long}.
      */
     private static final Pattern NAME = Pattern.compile("consul-([0-8]?\\d{1,18})\\.snap");
 

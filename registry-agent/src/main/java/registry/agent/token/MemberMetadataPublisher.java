@@ -24,7 +24,7 @@ public final class MemberMetadataPublisher implements MembershipView {
     private SortedMap<String, String> callerFacts = new TreeMap<>();
 
     /**
-     * Creates a publisher that adds the digest of the node secret to the published facts.
+     * Creates a publisher that adds the digest of {@code secret} to this node's gossiped metadata.
      *
      * @param secret the secret of this node's automatically generated ACL token
      */

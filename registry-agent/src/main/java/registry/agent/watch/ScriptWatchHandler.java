@@ -59,7 +59,7 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             }
             return true;
         } finally {
-            // The command is still running if this thread was interrupted, so kill it.
+            // Kill the command, which is still running if this thread was interrupted.
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
         }

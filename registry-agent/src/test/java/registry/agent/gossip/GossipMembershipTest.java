@@ -59,8 +59,8 @@ class GossipMembershipTest {
     void failsAfterRetryMaxWhenNoJoinAddressResponds() throws Exception {
         GossipConfig config = TestNode.config(node("n1", freePort(), freePort()));
         AgentConfig.Gossip options = TestConfigs.with(config.options(), "retryMax", 2);
-        // Startup waits one second for other members. The join attempts must take longer than
-        // that, so that they are exhausted after startup.
+        // Startup waits one second for other members. The join attempts must take longer than that,
+        // so that the last attempt fails after startup has completed.
         options = TestConfigs.with(options, "retryInterval", Duration.ofSeconds(1));
         var reason = new CompletableFuture<String>();
 

@@ -152,7 +152,7 @@ class MembershipProtocolTest {
 
     /**
      * Simulates a firewall that opens the gossip port only for TCP. A stateful firewall still lets
-     * responses to outgoing datagrams through, so both cases are tested.
+     * responses to outgoing datagrams through, so the test runs with and without these responses.
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})

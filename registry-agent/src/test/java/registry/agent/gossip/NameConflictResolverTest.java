@@ -82,8 +82,8 @@ class NameConflictResolverTest {
 
     /**
      * If the other members respond too late, a node completes its startup without them. The node
-     * must still be considered accepted by the cluster once it has had neighbors for more than 10.5
-     * seconds (the conflict timeout plus the quiet period).
+     * must still count as accepted once it has had neighbors for more than 10.5 seconds. That time
+     * is the conflict timeout plus the quiet period.
      */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {

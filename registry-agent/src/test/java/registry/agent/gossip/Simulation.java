@@ -54,8 +54,9 @@ final class Simulation {
     private static final long REFUTATION_DELAY_MILLIS = 1_000;
 
     /**
-     * The longest TCP retransmission timeout. All losses of a message are drawn when it is sent, so
-     * without a limit a message could still be lost long after the network has healed.
+     * The longest TCP retransmission timeout. The simulation decides at send time how often a
+     * message is lost. Without a limit, the message could still be delayed long after the network
+     * has healed.
      */
     private static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
 
@@ -671,8 +672,8 @@ final class Simulation {
         boolean isCatchingUp = loss > 0 && now - observer.resumed < MAX_TCP_TIMEOUT_MILLIS;
         long refutationDelay = isCatchingUp ? MAX_TCP_TIMEOUT_MILLIS : REFUTATION_DELAY_MILLIS;
         if (now - Math.max(subject.resumed, healedAt) < refutationDelay) {
-            // The subject has only just resumed or the network has only just healed, so the
-            // subject's refutation may still be in transit.
+            // The node that was marked as failed has just resumed, or the network has just healed.
+            // That node's refutation may therefore still be in transit.
             return;
         }
         long silent = now - last;

@@ -107,8 +107,8 @@ class FairnessTest {
     }
 
     /**
-     * Each flooding connection sends requests that take 30 seconds in total. Without fair
-     * scheduling, the other client would wait behind them and time out.
+     * Each flooding connection sends 150 requests, which take 30 seconds to serve in total. Without
+     * fair scheduling, the other client would wait behind them and time out.
      */
     @Test
     void servesOtherClientWhileConnectionsKeepSendingInput() throws IOException {

@@ -60,7 +60,8 @@ class RoutePermissionsTest {
      * The test cases, one per line. The columns are the method, the route path, the request target,
      * a marker, the required permissions and the body. The marker is text that the response must
      * contain for the request to count as authorized, such as an entry that ACL filtering would
-     * remove. A dash means that any response other than a permission error counts as authorized.
+     * remove. If the marker is a dash, any response other than a permission error counts as
+     * authorized.
      */
     private static final String CASES =
             """

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SystemResolverTest {
-    /** The JVM uses the first provider that it finds. */
+    /** {@link SystemResolver} must come first, because the JVM uses the first provider it finds. */
     @Test
     void takesPrecedenceOverDnsjavaProvider() {
         assertThat(ServiceLoader.load(InetAddressResolverProvider.class))

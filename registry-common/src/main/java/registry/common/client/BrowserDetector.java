@@ -17,8 +17,8 @@ public final class BrowserDetector {
      *
      * <ul>
      *   <li>It has an {@code Origin} or {@code Sec-Fetch-Site} header.
-     *   <li>Its {@code User-Agent} starts with {@code Mozilla/} and is not that of PowerShell. The
-     *       other cases are needed because a web page can change this header.
+     *   <li>Its {@code User-Agent} starts with {@code Mozilla/} and is not that of PowerShell. This
+     *       test alone is not enough, because a web page can change the header.
      *   <li>It has {@code Accept-Language} but no {@code Sec-Fetch-Mode}. Browsers send this
      *       combination to insecure origins, and a web page cannot add {@code Sec-Fetch-Mode}. The
      *       {@code fetch} function of Node.js sends both headers, so it does not count as a

@@ -178,8 +178,9 @@ public final class RegistryClient implements AutoCloseable {
             throws IOException, InterruptedException {
         var request = new Request(method, pathAndQuery, body);
         long deadline = System.nanoTime() + timeout.toNanos();
-        // Retry only plain GET requests. When a connection fails, the agent may already have
-        // applied a write, or the sink may already have received part of the response.
+        // Retry only GET requests that have no body and no sink. When a connection fails, the agent
+        // may already have applied a write, or the sink may already have received part of the
+        // response.
         boolean isRetryable = method.equals("GET") && body.length == 0 && sink == null;
         try {
             Socket pooled =

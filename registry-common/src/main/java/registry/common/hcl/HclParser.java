@@ -362,7 +362,8 @@ public final class HclParser {
     }
 
     /**
-     * Hides a long word in an error message, because the word may be an unquoted key or password.
+     * Hides a long word in an error message, because the word may be an unquoted encryption key or
+     * password.
      */
     private static String redactIfLong(String word) {
         return word.length() <= 12 ? word : "…";

@@ -12,8 +12,8 @@ import registry.api.ApiException;
 /**
  * Limits the concurrent use of a resource, both in total and for each client (see {@link
  * ClientKey}). When a limit is reached, {@code acquire} blocks to apply backpressure, and {@code
- * tryAcquire} fails immediately. The public constants are process-wide quotas, one for each
- * resource. This class is thread-safe.
+ * tryAcquire} fails immediately. The public constants are process-wide quotas. This class is
+ * thread-safe.
  */
 public final class ClientQuota {
     private static final long EIGHTH_OF_HEAP = Runtime.getRuntime().maxMemory() / 8;
@@ -44,7 +44,7 @@ public final class ClientQuota {
 
     /**
      * Limits the total size, in bytes, of large HTTP request bodies. A body counts against the
-     * quota until its request completes.
+     * quota until the request's handler returns.
      */
     public static final ClientQuota HTTP_BODIES =
             quarterPerClient(EIGHTH_OF_HEAP / COPIES_PER_WRITE);
@@ -94,9 +94,9 @@ public final class ClientQuota {
             new ClientQuota(EIGHTH_OF_HEAP, Integer.MAX_VALUE);
 
     /**
-     * Limits the number of large responses that are being written on the server RPC port. Each
-     * agent may receive 16 at a time, because an agent can pass on only 16 at a time to its own
-     * clients (see {@link #HTTP_RESPONSES}).
+     * Limits the number of large responses that are being written on the server RPC port. The limit
+     * per agent is 16. It matches the total of {@link #HTTP_RESPONSES}, which limits how many
+     * responses an agent can pass on to its own clients at a time.
      */
     public static final ClientQuota RPC_RESPONSES = quarterPerClient(64);
 

@@ -51,7 +51,7 @@ public final class FairScheduler {
     private final int carriers;
     private final long maxPauseNanos;
 
-    /** The clients that had a runnable thread or a new task since the last check. */
+    /** The clients that have had a runnable thread or a new task since {@link #check} last ran. */
     @GuardedBy("this")
     private final Map<Object, Client> clients = new HashMap<>();
 

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * Moves disk operations from virtual threads to platform threads.
  *
  * <p>A virtual thread pins its carrier thread while it is blocked in a file operation or in native
- * code, and there is only one carrier per CPU. Without this class, two writes to a hung disk would
- * stop all health checks, HTTP requests and RPCs on a host with two CPUs.
+ * code, and there is normally only one carrier per CPU. Without this class, two writes to a hung
+ * disk would stop all health checks, HTTP requests and RPCs on a host with two CPUs.
  */
 public final class DiskIo {
     /** Runs each task on a platform thread. Threads are created on demand and exit when idle. */

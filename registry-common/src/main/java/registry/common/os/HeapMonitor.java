@@ -8,8 +8,9 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Measures the live data in the heap. The value is exact only right after a full collection. After
- * that, the old generation may also contain garbage. All sizes are in bytes.
+ * Measures the live data in the heap. The value is exact only right after a full collection. At
+ * other times it is an estimate, because the old generation may also contain garbage. All sizes are
+ * in bytes.
  */
 public final class HeapMonitor {
     /**
@@ -77,7 +78,7 @@ public final class HeapMonitor {
         }
     }
 
-    /** Returns the maximum size of the old generation. */
+    /** Returns the maximum size of the old generation, in bytes. */
     public long max() {
         return max;
     }

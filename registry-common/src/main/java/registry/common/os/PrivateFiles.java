@@ -35,8 +35,8 @@ public final class PrivateFiles {
     }
 
     /**
-     * Durably creates a directory if necessary, and makes it accessible only to its owner. If the
-     * directory belongs to another user but is writable, its permissions are left unchanged.
+     * Creates a directory durably if it does not exist, and makes it accessible only to its owner.
+     * If the directory belongs to another user but is writable, its permissions are left unchanged.
      */
     public static void createDirectory(Path dir) throws IOException {
         DurableFiles.createDurably(dir);

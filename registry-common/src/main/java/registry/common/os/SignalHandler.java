@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SignalHandler {
     /**
-     * The signals that the JVM leaves ignored if they were ignored when the process started. For
+     * The signals that the JVM does not handle if the parent process set them to be ignored. For
      * example, {@code nohup} ignores SIGHUP, and a shell script ignores SIGINT for its background
      * jobs. The JVM accepts a new handler for such a signal but does not register that handler with
      * the kernel.

@@ -50,7 +50,7 @@ public final class SystemdNotifier {
      *
      * @param environment the source of {@code NOTIFY_SOCKET}, {@code WATCHDOG_USEC} and {@code
      *     WATCHDOG_PID}
-     * @param warnings receives one message if notifications fail permanently
+     * @param warnings the consumer that receives one message if notifications fail permanently
      */
     public SystemdNotifier(Map<String, String> environment, long pid, Consumer<String> warnings) {
         this.warnings = warnings;

@@ -10,7 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the parsing rules of Go's flag package (pkg.go.dev/flag). */
+/** Tests that {@link Flags} follows the parsing rules of Go's flag package (pkg.go.dev/flag). */
 class FlagsTest {
     private final Flags flags =
             new Flags(

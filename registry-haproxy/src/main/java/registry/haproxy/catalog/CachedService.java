@@ -46,9 +46,9 @@ final class CachedService {
     /**
      * How long the last instances of a service are still served after they are deregistered.
      *
-     * <p>The last instances are all those that were seen up to this long before the service became
-     * empty. The last non-empty response alone is not enough, because a mass deregistration usually
-     * spans several responses.
+     * <p>This period also defines the last instances: they are the instances that were seen within
+     * this period before the service became empty. They are collected from several responses,
+     * because a mass deregistration usually spans more than one.
      */
     private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -100,8 +100,8 @@ final class CachedService {
     }
 
     /**
-     * Updates the instances from a health response. Returns true for the first response for this
-     * service, even if its instances had already been restored from disk.
+     * Updates the instances from a health response. Returns whether this is the service's first
+     * response. Instances that were restored from disk do not count as a response.
      */
     boolean applyResponse(HealthResponse response, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
@@ -205,9 +205,9 @@ final class CachedService {
     }
 
     /**
-     * Returns the last known instances. Unlike {@link #instances}, this method may still return an
-     * instance after the drain time, the {@code on_empty} time or the deregistration grace period
-     * has passed.
+     * Returns the last known instances. Unlike {@link #instances}, this method does not filter out
+     * expired instances. An instance expires when the drain time, the {@code on_empty} time or the
+     * deregistration grace period has passed.
      */
     List<DesiredServer> lastGood() {
         return lastGood;
@@ -215,9 +215,9 @@ final class CachedService {
 
     /**
      * Returns the instances to serve, or an empty optional if they are not known yet. Instances
-     * whose drain time has passed are excluded. The list is empty if the service has had no healthy
-     * or draining instance for its {@code on_empty} time. It is also empty if the last instances
-     * were deregistered and {@link #DEREGISTRATION_GRACE_PERIOD} has passed.
+     * whose drain time has passed are excluded. The list is empty once the service has had no
+     * healthy or draining instance for the time that {@code on_empty} allows. It is also empty if
+     * the last instances were deregistered and {@link #DEREGISTRATION_GRACE_PERIOD} has passed.
      */
     Optional<List<DesiredServer>> instances(ServiceConfig service, Instant now) {
         if (!isKnown()) {

@@ -52,9 +52,9 @@ public final class CatalogWatches implements AutoCloseable {
 
     /**
      * Starts and stops watches so that they match the services in {@code config}. The watch of an
-     * unchanged service keeps running, because restarting it could read thousands of instances
-     * again and delay updates. If the settings for connecting to the agents have changed, all
-     * watches are restarted.
+     * unchanged service keeps running, because a new watch might have to read thousands of
+     * instances again, which would delay updates. If the settings for connecting to the agents have
+     * changed, all watches are restarted.
      */
     public synchronized void watch(ControllerConfig config) {
         List<?> settings =

@@ -203,7 +203,7 @@ public final class DesiredState {
 
     /**
      * Returns whether at least one query for the service has completed since startup, successfully
-     * or not.
+     * or not. Changing the service's selectors resets the result to false.
      */
     public synchronized boolean wasQueried(ServiceConfig service) {
         return entryFor(service).wasQueried();
@@ -248,8 +248,8 @@ public final class DesiredState {
 
     /**
      * Returns the cache entry for the service. If there is no entry, or the entry was created for a
-     * different query, this method returns a new, empty entry and does not store it. The stored
-     * entry is kept, because the caller may be using an outdated configuration.
+     * different query, this method returns a new, empty entry. The new entry does not replace the
+     * stored one, because the caller may be using an outdated configuration.
      */
     @GuardedBy("this")
     private CachedService entryFor(ServiceConfig service) {

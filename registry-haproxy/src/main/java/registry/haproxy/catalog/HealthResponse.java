@@ -180,8 +180,8 @@ public record HealthResponse(
 
     /**
      * Chooses which of two instances with the same address to serve, and adds the other one to
-     * {@code skipped}. Returns {@code second} if only that instance accepts requests, and otherwise
-     * returns {@code first}.
+     * {@code skipped}. Returns {@code first}, unless {@code second} accepts requests and {@code
+     * first} does not.
      */
     private static DesiredServer resolveDuplicate(
             DesiredServer first, DesiredServer second, List<SkippedInstance> skipped) {

@@ -103,9 +103,9 @@ final class ServerWeights {
     }
 
     /**
-     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. Instances
-     * that match no subset share the remaining percentage. If all available instances are in
-     * subsets with 0 percent, those subsets get equal shares so that traffic is still served.
+     * Returns the percentage of traffic for each subset, indexed by {@link DesiredServer#subset}.
+     * Instances that match no subset share the remaining percentage. If all available instances are
+     * in subsets with 0 percent, those subsets get equal shares so that traffic is still served.
      */
     private static double[] shares(List<Subset> split, double[] registered) {
         double[] shares = new double[registered.length];

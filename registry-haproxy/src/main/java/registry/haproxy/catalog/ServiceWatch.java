@@ -193,8 +193,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (health.instances().isEmpty()
                 && health.failing().isEmpty()
                 && !unfilteredPath.equals(path)) {
-            // The unfiltered query distinguishes deregistered instances from those that no longer
-            // match the selectors.
+            // Repeat the query without its tag, node-meta and filter parameters. This shows whether
+            // the instances were deregistered or only stopped matching those parameters.
             unfiltered = HealthResponse.entries(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
         }
         if (health.instances().isEmpty()
@@ -227,8 +227,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      * If a permission is missing, an empty response may be the result of ACL filtering and does not
      * prove that the instances are gone.
      *
-     * <p>Only the first {@code MAX_PERMISSION_CHECKS} permissions are checked. If no instances are
-     * known, this method returns true without sending a request.
+     * <p>At most {@code MAX_PERMISSION_CHECKS} permissions are checked: first the one for the
+     * service, and then one for each node. If no instances are known, this method returns true
+     * without sending a request.
      */
     private boolean canReadKnownInstances(RegistryClient client)
             throws IOException, InterruptedException {

@@ -28,8 +28,8 @@ final class WriterOrder {
         // registered.
         long index = entry.path("PassingIndex").asLong(instance.path("CreateIndex").asLong());
         // The response does not show when the instance started to match the configured tags,
-        // metadata or filter. Assume the latest possible index, which is the ModifyIndex of the
-        // service or node that these settings test.
+        // metadata or filter. Assume the latest possible time: the last change to the service or
+        // the node, depending on which of them the settings apply to.
         boolean hasFilter = service.filter() != null;
         if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
             index = Math.max(index, instance.path("ModifyIndex").asLong());

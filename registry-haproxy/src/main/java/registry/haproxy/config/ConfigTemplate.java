@@ -210,8 +210,9 @@ public record ConfigTemplate(String text) {
      * inherit the user's {@code defaults}.
      *
      * <p>Normally, {@code @isolated} is inserted before the user's first {@code defaults} section.
-     * The internal frontends can then have their own {@code defaults} section. That section does
-     * not affect the rest of the file, because the user's section replaces it.
+     * The internal frontends can then have their own {@code defaults} section. The generated
+     * section does not affect the rest of the file, because the user's {@code defaults} section
+     * follows and replaces it.
      *
      * <p>If the template has no {@code defaults} section, or if the first one is inside an {@code
      * .if} block, {@code @internal} is appended to the template instead.

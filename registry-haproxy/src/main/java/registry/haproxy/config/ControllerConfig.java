@@ -68,8 +68,7 @@ public record ControllerConfig(
     }
 
     /**
-     * Returns the keys that can change only with a restart and have a different value in {@code
-     * other}.
+     * Returns the keys whose values differ in {@code other} and require a restart to take effect.
      */
     public List<String> changedStartupKeys(ControllerConfig other) {
         Map<String, @Nullable Object> otherSettings = other.startupSettings();

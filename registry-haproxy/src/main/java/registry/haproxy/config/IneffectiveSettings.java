@@ -28,15 +28,14 @@ final class IneffectiveSettings {
     private final ControllerConfig config;
 
     /**
-     * The template directive that refers to each service, by service key. The value is {@code
-     * backend} or {@code servers}.
+     * A map from each service key in the template to the name of the directive that uses the key,
+     * either {@code backend} or {@code servers}.
      */
     private final Map<String, String> serviceDirectives;
 
     /**
      * The text of each {@code backend} and {@code listen} section in the template, by section name.
-     * Each value starts with the text of the {@code defaults} section that the section inherits
-     * from.
+     * Each value starts with the text of the inherited {@code defaults} section.
      */
     private final Map<String, String> templateSections;
 

@@ -40,8 +40,9 @@ record CheckPolicy(
 
     /**
      * The default {@code rise}, which is the number of successful checks after which a server is
-     * marked as up. It is also the minimum for servers that use {@code slowstart}. With {@code rise
-     * 1}, HAProxy would end a server's slow start early when it loads the server state file.
+     * marked as up. This value is also the minimum {@code rise} for servers that use {@code
+     * slowstart}. With {@code rise 1}, HAProxy would end a server's slow start early when it loads
+     * the server state file.
      */
     private static final int RISE = 2;
 
@@ -55,8 +56,8 @@ record CheckPolicy(
         IMMEDIATE,
         AFTER_CHECK,
         /**
-         * The server receives traffic after its check passes. If the backend has no other usable
-         * server, the server does not wait for the check.
+         * The server receives traffic after its check passes. If it is the only usable server in
+         * the backend, it receives traffic immediately.
          */
         AFTER_CHECK_UNLESS_ALONE;
 

@@ -265,9 +265,9 @@ public final class ConfigRenderer {
     private String options(ServiceConfig service) {
         String text = settings.getOrDefault(service.key(), "") + service.serverOptions();
         String weight = text.contains("agent-check") ? " weight " + AGENT_WEIGHT : "";
-        // By default, consistent hashing uses the server ID as the key, and that ID differs
-        // between HAProxy instances. Use the address and port instead, so that all HAProxy
-        // instances choose the same server.
+        // By default, consistent hashing uses the server ID as the key, and that ID differs between
+        // HAProxy instances. On HAProxy 3.0 and later, use the address and port instead, so that
+        // all HAProxy instances choose the same server.
         boolean hasKey = text.contains("hash-type consistent") && isAtLeast("3.0");
         return weight
                 + (hasKey ? " hash-key addr-port" : "")
@@ -531,7 +531,8 @@ public final class ConfigRenderer {
      * worker. Abstract sockets are not used, because they make HAProxy 2.6 exit when a reload
      * fails.
      *
-     * @param directory the socket directory as HAProxy sees it, which changes after a chroot
+     * @param directory the path of the socket directory as HAProxy sees it. The path is different
+     *     inside a chroot.
      */
     private String internalSocket(String directory, String name) {
         String identity = config.haproxy().config() + " " + name;

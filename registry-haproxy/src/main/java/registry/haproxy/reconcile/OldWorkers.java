@@ -52,8 +52,8 @@ final class OldWorkers {
         @Nullable Long leftAt;
 
         /**
-         * The PID of the worker that was current when the old workers' connections to this instance
-         * were closed. It is 0 if the connections have not been closed.
+         * The PID of the current worker at the time when the old workers' connections to the
+         * tracked instance were last closed. It is 0 until the connections are closed.
          */
         long closedWorkerPid;
 

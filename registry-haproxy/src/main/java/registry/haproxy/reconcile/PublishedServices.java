@@ -53,9 +53,9 @@ public final class PublishedServices implements Runnable {
     private static final long MIN_POLL_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
 
     /**
-     * The rate limit for changes to the set of published services: one per minute, after a burst of
-     * about 20. Each change causes a reload, and the old worker keeps running as long as it has
-     * connections.
+     * The minimum interval between changes to the set of published services, after a burst of about
+     * 20 changes. The rate is limited because each change causes a reload, and the old worker keeps
+     * running as long as it has connections.
      */
     private static final long CHANGE_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
@@ -198,8 +198,9 @@ public final class PublishedServices implements Runnable {
 
     /**
      * Reorders the services if there are more than {@code MAX_SERVICES}, so that new services
-     * cannot displace existing ones. New services are those that match a publish rule but are not
-     * yet in {@code listed}. They are moved to the end and sorted from oldest to newest.
+     * cannot displace existing ones. A service is new if it matches a publish rule but is not yet
+     * in the {@code listed} map. New services are moved to the end and sorted from oldest to
+     * newest.
      */
     private JsonNode oldestFirst(RegistryClient client, JsonNode services)
             throws IOException, InterruptedException {
@@ -245,7 +246,8 @@ public final class PublishedServices implements Runnable {
     /**
      * Updates the set of published services from a {@code /v1/catalog/services} response. If this
      * changes the configuration, validates the new configuration and passes it to {@code onChange}.
-     * A response that only removes services is normally ignored, to avoid a reload.
+     * To avoid a reload, a response that only removes services is ignored, unless other services
+     * could not be published.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void applyServiceList(JsonNode services) {
@@ -257,7 +259,9 @@ public final class PublishedServices implements Runnable {
             }
         }
         // Ignore an update that only removes services, so that a deregistration does not cause a
-        // reload. The unused backends are removed with the next update that is applied.
+        // reload. The unused backends are removed with the next update that is applied. Do not
+        // ignore the update while some services could not be published, because the removal may
+        // make room for them.
         if (listed.entrySet().containsAll(current.entrySet())
                 && effectiveConfig.unpublishedServices().isEmpty()) {
             return;
@@ -272,8 +276,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns the configuration without the services that HAProxy rejects, so that they cannot
-     * block the others.
+     * Returns the configuration without the services that HAProxy rejects, so that one invalid
+     * service cannot block updates to the other services.
      */
     @GuardedBy("this")
     private ControllerConfig validatedConfig() {

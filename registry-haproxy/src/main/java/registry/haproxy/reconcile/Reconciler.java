@@ -563,8 +563,8 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Writes the files for an HAProxy that is not running, and starts it if the controller
-     * supervises it.
+     * Handles an HAProxy that is not running. Writes the files that HAProxy needs to start, and
+     * starts the process if the controller supervises it.
      */
     private void handleHaproxyDown(List<String> problems) throws IOException {
         loadedVersion = 0;
@@ -729,9 +729,9 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Updates {@link #desiredVersion} if the structure of the configuration has changed. If the
-     * configuration that HAProxy has loaded already has the new structure, its version becomes the
-     * desired version. This avoids a reload.
+     * Updates {@link #desiredVersion} if the structure of the configuration has changed. If HAProxy
+     * is already running a configuration with the new structure, the version of that configuration
+     * becomes the desired version. This avoids a reload.
      */
     private void updateVersion() {
         long structure = renderer.version(slotLayout.counts(renderer.config().services()));

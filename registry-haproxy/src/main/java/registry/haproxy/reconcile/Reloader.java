@@ -32,7 +32,8 @@ import registry.haproxy.runtime.RuntimeApi.Session;
  * </ol>
  *
  * <p>A configuration that is invalid or never takes effect is retried after 30 seconds. If HAProxy
- * fails to load it, the backup is restored, and reloads are retried with exponential backoff.
+ * fails to load a validated configuration, the backup is restored, and reloads are retried with
+ * exponential backoff.
  *
  * <p>Thread-safe. No call waits for a reload to complete, but {@link #step} and {@link
  * #prepareStart} can block for seconds in {@code haproxy -c}. The accessors never block.
@@ -90,9 +91,9 @@ public final class Reloader {
     /**
      * A configuration that could not be applied. It is not retried before {@code retryAt}.
      *
-     * @param version the rejected version, or 0 to reject all versions. All versions are rejected
-     *     after HAProxy fails to load a configuration, because the cause, such as a port in use,
-     *     would affect other versions too.
+     * @param version the rejected configuration version, or 0 to reject all versions. All versions
+     *     are rejected after HAProxy fails to load a configuration, because the cause, such as a
+     *     port in use, would affect other versions too.
      */
     private record Rejected(long version, String reason, Duration retryDelay, long retryAt) {}
 
@@ -145,10 +146,9 @@ public final class Reloader {
     }
 
     /**
-     * Writes the files for an HAProxy that is not running. If the instances of some services are
-     * still unknown, an existing configuration file is kept if it has the same version as {@code
-     * config}. The existing file is also kept if the new configuration is rejected, or if HAProxy
-     * may still be loading a pending reload.
+     * Writes the files for an HAProxy that is not running. An existing configuration file is kept
+     * if {@code complete} is false and the file has the same version as {@code config}. The file is
+     * also kept if the new configuration is rejected, or if a reload may still be in progress.
      *
      * @param complete whether the instances of all services are known
      */
@@ -361,9 +361,9 @@ public final class Reloader {
 
     /**
      * Returns the retry delay after a failed load. The delay doubles after each failure, up to one
-     * hour. The delay is long because retries are disruptive if a port is in use. During each
-     * retry, HAProxy tries to bind that port for two seconds and accepts no connections on its
-     * other ports.
+     * hour. The delay is long because a retry is disruptive if another process is using one of the
+     * configured ports. HAProxy then spends two seconds trying to bind that port, and accepts no
+     * connections on its other ports during that time.
      */
     private Duration nextBackoffDelay() {
         Rejected last = rejected;

@@ -41,7 +41,7 @@ final class RequestForwarding {
     private static final List<String> HEADER_OPTIONS =
             List.of("option forwardfor", "option originalto");
 
-    /** The options with which a frontend accepts requests that it would otherwise reject. */
+    /** The HAProxy options that make a frontend accept malformed HTTP requests. */
     private static final List<String> LENIENT_OPTIONS =
             List.of(
                     "option accept-invalid-http-request",
@@ -104,8 +104,8 @@ final class RequestForwarding {
     /**
      * Returns whether a backend's requests can be forwarded to the current worker. The backend must
      * use HTTP and have no {@code redirect} directive. A forwarded request passes through the
-     * backend twice, and the second pass can skip {@code http-request redirect} but not {@code
-     * redirect}.
+     * backend twice. An {@code http-request redirect} rule can be skipped on the second pass, but a
+     * {@code redirect} directive cannot.
      */
     private static boolean appliesTo(BackendSection section) {
         return section.isHttp() && !section.has("redirect");
@@ -229,10 +229,10 @@ final class RequestForwarding {
             return List.of();
         }
         // The forwarding servers must not take part in load balancing. Normally they are marked as
-        // disabled, which also hides them from the metrics, and force-persist lets forwarded
-        // requests reach them anyway. In a backend with a persistence cookie, force-persist would
-        // make the old worker delete that cookie from the response. Such a backend gives the
-        // forwarding servers weight 0 instead.
+        // disabled, which also hides them from the metrics. Forwarded requests still reach them
+        // because of force-persist. A backend with a persistence cookie gives them weight 0
+        // instead, because force-persist would make the old worker delete that cookie from the
+        // response.
         boolean hasCookie = section.has("cookie");
         String options =
                 (hasCookie ? "weight 0" : "disabled")
@@ -251,8 +251,8 @@ final class RequestForwarding {
 
     /**
      * Returns the internal frontends to which a backend forwards requests. The IPv6 frontend, if
-     * any, comes first, because the {@code use-server} rule that selects the other frontend matches
-     * both IPv4 and IPv6 clients.
+     * any, must come first, because the {@code use-server} rule for the main frontend also matches
+     * IPv6 clients.
      */
     private Stream<Frontend> frontends(BackendSection section) {
         boolean waits = section.has("stick on") || section.has("stick match");

@@ -14,7 +14,8 @@ final class Schedule {
 
     /**
      * The normal interval between polls of HAProxy's servers. It is also the delay before the next
-     * full reconciliation pass after an error, or after activity ends an idle period.
+     * full reconciliation pass after an I/O error, after a full pass that changed a server, or when
+     * an idle period ends.
      */
     static final Duration SERVER_POLL_INTERVAL = Duration.ofMillis(250);
 

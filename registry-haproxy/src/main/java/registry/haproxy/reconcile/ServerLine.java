@@ -31,7 +31,7 @@ final class ServerLine {
      */
     static String options(ServiceConfig service) {
         String userOptions = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();
-        // If the service has a backup server and a health check, mark a server as down at its
+        // If the service has both a backup service and a health check, mark a server as down at its
         // first connection error, so that failover does not wait for the check to fail.
         boolean usesPassiveChecks =
                 service.standby() != null && service.check().type() != CheckType.NONE;

@@ -66,8 +66,8 @@ final class ServerStates {
 
     /**
      * Returns the changes that mark a server as down if it failed its health check in the previous
-     * worker but is up in the new worker. This happens if the check fails while HAProxy is already
-     * loading the new configuration, because the state file misses that failure.
+     * worker but is up in the new worker. The workers disagree if the check fails while HAProxy is
+     * already loading the new configuration, because the state file does not contain that failure.
      */
     static List<SlotChange> missedFailures(
             ConfigRenderer renderer,
@@ -115,8 +115,8 @@ final class ServerStates {
                 DesiredServer instance = server.instance().get();
                 Slot slot = known.get(instance.endpoint());
                 // Do not restore the down state of a server that has no health check, because the
-                // server would never come back up. A server with no known state needs a line only
-                // if it must start as down.
+                // server would never come back up. A server with no known state needs a line in the
+                // state file only if it must start as down.
                 if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
                     appendLine(
                             out, service.key(), server, instance, slot, renderer.forbidsWarnings());
@@ -189,10 +189,10 @@ final class ServerStates {
             admin,
             weight,
             configuredWeight,
-            // Save the time since the last state change only during a slow start. Saving it all
-            // the time would change the file every second.
-            // Save at least 1 second, because HAProxy's clock may lag slightly at startup. With 0,
-            // the slow start could appear to begin in the future, and HAProxy would end it.
+            // Save the time since the last state change only during a slow start. Otherwise the
+            // file would change every second. The saved value is at least 1 second, because
+            // HAProxy's clock may lag slightly at startup. With 0, the slow start could appear to
+            // begin in the future, and HAProxy would end it.
             slot != null && slot.isWarmingUp() ? Math.max(1, slot.sinceChange()) : 0,
             checkStatus,
             // These two fields are the check result and the health counter. HAProxy derives both

@@ -48,8 +48,8 @@ public final class SlotLayout {
     }
 
     /**
-     * Increases the number of slots in a service's backend. Does nothing while HAProxy has yet to
-     * load an earlier increase. Returns false if the backend is already at the maximum.
+     * Increases the number of slots in a service's backend. Does nothing if HAProxy has not loaded
+     * an earlier increase yet. Returns false if the backend is already at the maximum.
      */
     boolean grow(ServiceConfig service, int current) {
         if (current >= MAX_SLOTS) {

@@ -41,8 +41,9 @@ public record SlotPlan(
         List<SlotChange> additions,
         List<SlotChange> cleanups,
         List<DesiredServer> unplaced) {
-    // After a slot is taken out of service, it keeps its address for this long. If a flapping
-    // instance returns within that time, restoring it takes one command instead of four.
+    // After a slot is taken out of service, it keeps its address for this long, unless another
+    // instance needs the slot. If a flapping instance returns within that time, restoring it takes
+    // one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
     /**
@@ -151,8 +152,8 @@ public record SlotPlan(
      * @param instances the desired instances, with distinct endpoints
      * @param expired the instances whose drain time has passed; their connections are closed
      * @param slots the servers as HAProxy currently reports them
-     * @param isConnected whether a server still has connections; called only for servers that are
-     *     out of service
+     * @param isConnected tests whether a server still has connections. It is called only for
+     *     servers that are out of service.
      */
     static SlotPlan of(
             ServiceConfig service,

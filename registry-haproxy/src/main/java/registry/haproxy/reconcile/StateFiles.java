@@ -22,8 +22,8 @@ import registry.haproxy.config.ControllerConfig.HaproxyConfig;
  */
 final class StateFiles {
     /**
-     * The number of state files to keep. A reload in progress may have read a configuration that
-     * refers to an older file.
+     * The number of state files to keep. Older files are kept because a reload in progress may have
+     * read a configuration that still refers to one of them.
      */
     private static final int MAX_FILES = 16;
 

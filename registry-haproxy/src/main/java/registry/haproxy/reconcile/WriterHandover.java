@@ -103,8 +103,8 @@ final class WriterHandover {
     }
 
     /**
-     * Returns the IDs of the service's streams that are connected to an instance or have not been
-     * assigned a server yet.
+     * Returns the IDs of the service's streams that are assigned to one of the backend's servers or
+     * have no server yet.
      */
     private static List<String> streams(Session worker, String backend) throws IOException {
         // Send "show servers state" first, because Slot.parse throws an exception if the reply is

@@ -19,8 +19,9 @@ public final class AdminSocket {
     private AdminSocket() {}
 
     /**
-     * Returns the path of the second socket, which has {@code level admin}. The controller adds the
-     * second socket if the user's configuration binds {@code socket} at a lower level.
+     * Returns the path of the additional stats socket, which has {@code level admin}. The
+     * controller adds this socket if the user's configuration binds {@code socket} at a lower
+     * level.
      */
     public static Path alternative(Path socket) {
         return Path.of(socket + ".admin");

@@ -19,8 +19,8 @@ public final class ErrorRateTracker {
     private static final long WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
     /**
-     * The number of failures that a window must contain before they are reported. Fewer failures
-     * are ignored as noise.
+     * The number of failures that must occur within the 10-second window before any are reported.
+     * Fewer failures are ignored as noise.
      */
     private static final int MIN_FAILURES = 3;
 

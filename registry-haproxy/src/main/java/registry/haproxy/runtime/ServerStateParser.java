@@ -31,7 +31,7 @@ public final class ServerStateParser {
     private final Map<String, InetAddress> addresses = new HashMap<>();
 
     /**
-     * The position in {@code reply} at which each field of the current row starts. A field ends one
+     * The offset in {@code reply} at which each field of the current row starts. A field ends one
      * character before the next offset. The array has one extra element, so that this also holds
      * for the last field.
      */
@@ -48,7 +48,7 @@ public final class ServerStateParser {
     /**
      * Returns a hash of the server rows in a reply, excluding the columns that change even for a
      * stable server. Comparing hashes detects a change much more cheaply than parsing. Returns 0 if
-     * the reply has no header or no rows.
+     * the reply has no complete header line.
      */
     public static long fingerprint(String reply) {
         int header = reply.indexOf("# ");

@@ -33,8 +33,8 @@ public record Slot(
         int checkStatus,
         int agent) {
     /**
-     * The start of the ID range for dynamic servers, chosen to be above the IDs of user-defined
-     * servers.
+     * The offset that is added to the IDs of dynamic servers, so that they do not collide with the
+     * IDs of user-defined servers.
      */
     public static final int DYNAMIC_ID_BASE = 65_536;
 

@@ -101,8 +101,8 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
 
         /**
          * Returns the reply without its last {@code suffixLength} bytes and without surrounding
-         * whitespace. The end is trimmed before decoding to avoid copying a reply of several
-         * megabytes.
+         * whitespace. Trailing whitespace is removed before decoding, which avoids an extra copy of
+         * a reply that may be several megabytes long.
          */
         String text(int suffixLength) {
             int end = count - suffixLength;

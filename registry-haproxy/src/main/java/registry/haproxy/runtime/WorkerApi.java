@@ -13,8 +13,8 @@ import registry.api.Session;
 /**
  * A runtime API client that connects to the worker's socket and falls back to the master socket.
  * The fallback is needed while HAProxy is not yet running the generated configuration. It is also
- * needed after the socket file has been deleted, because a reload does not recreate the file.
- * Thread-safe.
+ * needed after the socket file has been deleted, because a reload does not recreate the file. This
+ * class is thread-safe.
  */
 public final class WorkerApi implements RuntimeApi {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerApi.class);

@@ -308,7 +308,10 @@ class DesiredStateTest {
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
-    /** A new instance is critical until its first check passes. */
+    /**
+     * A new instance is critical until its first check passes, so it must not be used as a
+     * fallback.
+     */
     @Test
     void doesNotFallBackToInstanceThatWasNeverHealthy() {
         DesiredState state = open();

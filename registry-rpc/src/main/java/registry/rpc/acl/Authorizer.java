@@ -18,7 +18,7 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
      */
     public static final String UNKNOWN_ACCESSOR = "unknown token";
 
-    /** The authorizer that is used when ACLs are disabled. */
+    /** An authorizer that allows everything. It is used, for example, when ACLs are disabled. */
     public static final Authorizer ALLOW_ALL = new Authorizer(ANONYMOUS, CompiledPolicy.ALL);
 
     public boolean allows(Permission permission) {

@@ -50,7 +50,7 @@ public record Admission(
         SERVER
     }
 
-    /** A peer's use of TLS. */
+    /** Whether a peer uses TLS, and which kind of certificate it presented. */
     public enum Tls {
         NOT_USED,
         NO_CERTIFICATE,
@@ -107,6 +107,7 @@ public record Admission(
 
     /**
      * Returns the highest role that a peer without a certificate can obtain, with or without TLS.
+     * {@code key} is true if the peer has the gossip key.
      */
     public Role roleWithoutCertificate(Port port, boolean key) {
         Role plain = decide(port, new Credentials(key, Tls.NOT_USED));

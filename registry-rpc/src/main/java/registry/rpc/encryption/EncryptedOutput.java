@@ -8,8 +8,8 @@ import registry.common.util.ByteArrays;
 
 /**
  * A stream that encrypts data in length-prefixed {@code Aead} frames with at most 16 KiB of
- * plaintext each. Frames are numbered from 0, so a frame that is replayed, is reordered or follows
- * a missing frame fails authentication. Every non-empty write produces at least one frame, so
+ * plaintext each. Frames are numbered from 0, so a frame fails authentication if it is replayed,
+ * reordered or preceded by a missing frame. Every non-empty write produces at least one frame, so
  * callers should buffer small writes.
  */
 final class EncryptedOutput extends FilterOutputStream {

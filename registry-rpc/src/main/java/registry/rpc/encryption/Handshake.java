@@ -27,8 +27,8 @@ import registry.common.util.ByteArrays;
  * </ol>
  *
  * <p>Both MACs and the session keys cover the {@link Context}, both nonces and the offered key IDs.
- * A handshake therefore cannot be replayed, relayed to the other port, or moved to another TLS
- * session.
+ * A handshake therefore cannot be replayed, relayed between the RPC port and the gossip port, or
+ * moved to another TLS session.
  *
  * <pre>
  * client   "RGS1", nonce (32), number of keys (1), their IDs (8 each)

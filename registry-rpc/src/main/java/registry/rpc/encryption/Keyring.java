@@ -122,8 +122,8 @@ public final class Keyring {
     }
 
     /**
-     * Returns whether the keyring file is provisional, which means that this node has not yet used
-     * the key in that file to join other members. See {@link #confirm}.
+     * Returns whether the keyring file is provisional. The file is provisional until this node has
+     * used its key to join other members, or until the keys are changed. See {@link #confirm}.
      */
     public boolean isProvisional() {
         return provisional;

@@ -8,7 +8,8 @@ import java.util.regex.Matcher;
 
 /**
  * A compiler for untrusted regular expressions. RE2/J matches in linear time, but its compiler is
- * unsafe for two kinds of expression. This class scans for them and rejects them first:
+ * unsafe for two kinds of expression. This class rejects both kinds before compiling, and also
+ * limits the nesting depth of groups. The unsafe kinds are:
  *
  * <ol>
  *   <li>Nested repetitions multiply the size of the compiled program without limit.
@@ -52,8 +53,8 @@ public final class BoundedRegex {
     private long operandSize;
 
     /**
-     * A stack of the sizes of the enclosing groups. The current size is pushed at each opening
-     * parenthesis and popped at the matching closing parenthesis.
+     * A stack with the estimated size of each enclosing group so far. The current size is pushed at
+     * each opening parenthesis and popped at the matching closing parenthesis.
      */
     private final Deque<Long> enclosingSizes = new ArrayDeque<>();
 
@@ -150,8 +151,8 @@ public final class BoundedRegex {
 
     /**
      * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes
-     * are returned as 0. Their value is not needed, because the callers look only for U+1C80 to
-     * U+1C88, which such escapes cannot encode.
+     * are returned as 0. The callers do not need the real value. They look only for U+1C80 to
+     * U+1C88, and these escapes cannot encode that range.
      */
     private int nextCharacter() {
         if (accept(HEX_ESCAPE)) {

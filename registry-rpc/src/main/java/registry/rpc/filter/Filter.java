@@ -151,8 +151,8 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match on the value that is selected by the first {@code depth} elements of the
-     * selector.
+     * Compiles a match into a predicate. The predicate tests the value that the first {@code depth}
+     * elements of the match's selector refer to.
      */
     private static Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
             throws FilterParser.FilterSyntaxException {

@@ -52,8 +52,8 @@ final class FilterParser {
     private static final Pattern WHITESPACE = Pattern.compile("[ \\t\\r\\n]*");
 
     /**
-     * The tokens that can follow a field name. If one of them follows the word {@code not}, that
-     * word is parsed as a field name instead of as a negation.
+     * The tokens that identify a preceding {@code not} as a field name. Before any other token,
+     * {@code not} is parsed as a negation.
      */
     private static final Set<String> AFTER_SELECTOR =
             Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");

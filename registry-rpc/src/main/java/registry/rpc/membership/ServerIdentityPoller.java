@@ -134,7 +134,10 @@ public final class ServerIdentityPoller implements AutoCloseable {
         }
     }
 
-    /** Returns the latest response of each server that is currently responding. */
+    /**
+     * Returns the latest response of each server. A response is omitted if the connection on which
+     * it arrived has since closed.
+     */
     public List<Response> responses() {
         return targets.values().stream()
                 .map(target -> target.latest)

@@ -64,7 +64,8 @@ public final class TransportTls {
      * The TLS settings of the RPC port.
      *
      * @param ca the file or directory that contains the trusted CA certificates
-     * @param verifyIncoming whether incoming peers must use TLS and present a trusted certificate
+     * @param verifyIncoming whether incoming peers must use TLS and present a trusted certificate.
+     *     If {@code allowAgents} is true, client agents need no certificate.
      * @param allowAgents whether client agents may connect over TLS without a certificate
      * @param verifyOutgoing whether outgoing connections use TLS and verify the server's
      *     certificate

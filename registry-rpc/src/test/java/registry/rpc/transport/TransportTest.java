@@ -386,7 +386,7 @@ class TransportTest {
         }
     }
 
-    /** One client must not be able to lock out the others. */
+    /** One client must not be able to lock out other clients by using up all connections. */
     @Test
     void limitsConnectionsPerClient() throws Exception {
         List<Socket> many = new ArrayList<>();

@@ -135,7 +135,10 @@ class TransportTlsTest {
         assertThat(requestCount).hasValue(0);
     }
 
-    /** Asserts that the dialer is rejected and records the expected reason. */
+    /**
+     * Asserts that the dialer is rejected, and that the client transport has recorded {@code
+     * reason} as the cause.
+     */
     private void assertRejectedWithReason(PeerDialer peer, InetSocketAddress at, String reason) {
         await().atMost(Duration.ofSeconds(20))
                 .untilAsserted(() ->

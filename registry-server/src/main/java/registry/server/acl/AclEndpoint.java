@@ -39,7 +39,7 @@ import registry.server.state.State;
 import registry.server.state.TableDef;
 
 /**
- * The {@code /v1/acl} endpoints for tokens, policies and roles. Source: Consul 1.9.8
+ * The {@code /v1/acl} endpoints for tokens, policies and roles, modeled on Consul 1.9.8.
  *
  * @param dataDir this server's data directory, which may contain the bootstrap reset file
  * @param replicator the supplier of the replicator. It returns null if this is not a secondary
@@ -217,8 +217,8 @@ public record AclEndpoint(
 
     /**
      * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter
-     * forwards the request to the primary datacenter. The exceptions are new local tokens, and
-     * existing objects that were created or modified in this datacenter.
+     * normally forwards the request to the primary datacenter. It handles the request itself if the
+     * object is a new local token, or was created or modified in that secondary datacenter.
      *
      * @param parser the {@link AclRequestParser} method that parses the request
      */

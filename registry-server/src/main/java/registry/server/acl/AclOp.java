@@ -169,7 +169,7 @@ public sealed interface AclOp<T> extends Op<T> {
 
     /**
      * A command that creates a policy or replaces the policy with the same ID. Its result is the
-     * stored policy.
+     * stored policy as JSON.
      */
     record PutPolicy(AclPolicy policy, boolean create) implements AclOp<String> {
         @Override

@@ -48,7 +48,10 @@ public final class AclReplicator implements AutoCloseable {
      */
     private static final Duration FAILURE_REPORT_DELAY = Duration.ofMinutes(1);
 
-    /** How long a forwarded write waits for its result to be replicated back. */
+    /**
+     * How long a write that was forwarded to the primary datacenter waits for its result to be
+     * replicated back.
+     */
     private static final long REPLICATION_WAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final PrimaryDatacenter primary;

@@ -106,8 +106,8 @@ public final class ReplicatedAclTable {
     /** The changes that bring the replicas in line with the primary datacenter. */
     static final class Difference {
         /**
-         * The maximum number of tokens per command. It keeps a command far below the maximum Raft
-         * entry size.
+         * The maximum number of tokens per command. This limit keeps a command far below the
+         * maximum Raft entry size.
          */
         private static final int MAX_TOKENS_PER_COMMAND = 5_000;
 

@@ -85,8 +85,9 @@ public final class StateTokenResolver implements TokenResolver {
         Authorizer caller = current.callers.get(secret);
         if (caller == null) {
             AclToken token = token(state, secret);
-            // Omit the accessor ID unless warnings need it, so that tokens with the same policies
-            // share their compiled rules.
+            // Omit the accessor ID so that tokens with the same policies share their compiled
+            // rules. Only the "warn" default policy needs the ID, to record which token would be
+            // denied.
             String accessor = defaultPolicy == DefaultPolicy.WARN ? token.accessorId() : "";
             CompiledPolicy rules =
                     current.rules.computeIfAbsent(
@@ -138,9 +139,9 @@ public final class StateTokenResolver implements TokenResolver {
      * no member has a valid claim.
      *
      * <p>Digests are public, so a malicious member can announce the digest of another member's
-     * token. If only the first claim counted, that member could take permissions away from the
-     * agent that holds the secret. The token therefore covers the nodes of all members with a valid
-     * claim.
+     * token. If only the first claim counted, the malicious member could take permissions away from
+     * the agent that holds the secret. The token therefore covers the nodes of all members with a
+     * valid claim.
      */
     private AclToken nodeToken(State state, List<Claim> claims, String digest) {
         List<AclGrants.NodeIdentity> identities =
@@ -162,9 +163,9 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns whether a member's node token may act for the node in the claim. If the node is bound
-     * to a token, {@code digest} must be that token's digest. An unbound node must either be absent
-     * from the catalog or have the member's node ID.
+     * Returns whether a gossip member's node token may act for the node that the member claims to
+     * be. If the node is bound to a token, {@code digest} must be that token's digest. An unbound
+     * node must either be absent from the catalog or have the member's node ID.
      */
     private static boolean ownsNode(State state, Claim claim, String digest) {
         String bound = AclTables.boundTo(state, claim.node());

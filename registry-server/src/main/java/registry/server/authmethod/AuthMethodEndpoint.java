@@ -201,9 +201,9 @@ final class AuthMethodEndpoint {
     }
 
     /**
-     * Deletes an auth method. If the auth method does not exist, this succeeds without proposing a
-     * command. The command is skipped because any auth method command can raise the feature level
-     * that the cluster requires.
+     * Deletes an auth method. If the auth method does not exist, the request succeeds without
+     * proposing a Raft command. Proposing one could needlessly raise the feature level that the
+     * cluster requires.
      */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");

@@ -85,8 +85,8 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
      *
      * <p>The accessor IDs of all tokens created with the same JWT share their first {@link
      * #JWT_PREFIX_LENGTH} characters. The tokens of one JWT can therefore be counted without an
-     * additional table. Their number is limited, so that a replayed JWT cannot exhaust the token
-     * limit of the whole auth method.
+     * additional table. The number of tokens per JWT is limited, so that a replayed JWT cannot
+     * exhaust the token limit of the whole auth method.
      *
      * @param lifetimeMillis the time until the token expires, or 0 if it never expires
      * @param methodIndex the modify index of the auth method that verified the JWT

@@ -21,9 +21,10 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
  * <ol>
  *   <li>If the server has not voted and exactly one cluster exists, it joins that cluster.
  *   <li>If no cluster exists, the server waits until it knows {@code bootstrap_expect} servers with
- *       the same setting. The servers with the lowest Raft IDs become the initial voters, and the
- *       one with the lowest ID casts the first vote. With {@code bootstrap_expect} 1, the server
- *       votes for itself once it has stopped looking for an existing cluster.
+ *       the same setting. The {@code bootstrap_expect} servers with the lowest Raft IDs become the
+ *       initial voters. The voter with the lowest ID casts the first vote. With {@code
+ *       bootstrap_expect} 1, the server votes for itself once it has stopped looking for an
+ *       existing cluster.
  *   <li>The other initial voters cast the same vote. All remaining servers wait for the cluster to
  *       form, and then join it in step 1.
  *   <li>A server starts Raft when all initial voters have cast the same vote, or when another

@@ -45,8 +45,8 @@ import registry.server.state.FeatureLevels;
 /**
  * The {@link Consensus} implementation for servers that discover each other through gossip.
  *
- * <p>A background thread named {@code cluster} runs these steps every second and after each
- * membership change:
+ * <p>A background thread named {@code cluster} runs the following steps about once a second. It
+ * runs them sooner if the membership changes or more work is pending.
  *
  * <ol>
  *   <li>It publishes this server's metadata and requests the identities of the other servers.
@@ -374,7 +374,7 @@ public final class ClusterConsensus implements Consensus {
     /**
      * Runs one round of maintenance after Raft has started. Halts the process if this cluster has
      * been replaced. Otherwise, updates the peer connections and, on the leader, adds or removes
-     * servers. Returns true if more work may be possible soon.
+     * servers. Returns true if the next round should run sooner than usual.
      */
     private boolean maintain() throws IOException {
         JraftNode node = raft;
@@ -392,8 +392,9 @@ public final class ClusterConsensus implements Consensus {
             return false;
         }
         // A server that was recovered with peers.json claims that its new cluster replaces this one
-        // (see Succession). Do not change the Raft peers while such a claim is undecided. If
-        // Autopilot removed the recovered server, the removal could disprove a valid claim.
+        // (see Succession). Do not change the Raft peers while such a claim is undecided. A claim
+        // counts as false if the recovered server is no longer a peer, so removing that server
+        // could cause a valid claim to be rejected.
         return !node.isReadyLeader() || !succession.hasPendingClaim() && voters.reconcile(node);
     }
 

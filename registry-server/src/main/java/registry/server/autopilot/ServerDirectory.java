@@ -28,8 +28,8 @@ import registry.server.raft.RaftStorage;
  * <p>Addresses from gossip are not trusted. A server is <em>verified</em> once it has reported its
  * identity on the RPC port. This class uses the address and metadata from a verified server's
  * latest report. For a server that has not responded since this process started, the address stored
- * on disk is used. Gossip supplies the membership state, and the names of servers that have never
- * responded.
+ * on disk is used. Gossip supplies each server's membership state. It also supplies the name of a
+ * server that has never responded.
  */
 final class ServerDirectory {
     private final ServerConfig config;
@@ -81,7 +81,8 @@ final class ServerDirectory {
                 new HashSet<>(ServerIdentityPoller.proposedAddresses(members).keySet());
         storedAddresses.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
         // Also poll a server whose name or ID conflicts with this node's. Such a server is not in
-        // the member list. Polling it reveals whether this server runs on a copy of its disk.
+        // the member list. Its response reveals whether the local server runs on a copy of the
+        // conflicting server's disk.
         members.conflictingMember()
                 .filter(MembershipView.Peer::server)
                 .ifPresent(rival ->

@@ -61,8 +61,7 @@ final class Succession {
     /**
      * Creates an instance with no pending claims.
      *
-     * @param copies the IDs of the clusters that were known to be copies before this server
-     *     restarted; see {@link #copies()}
+     * @param copies the cluster IDs that {@link #copies()} returned before this server restarted
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);
@@ -70,8 +69,8 @@ final class Succession {
 
     /**
      * Returns the IDs of the clusters that are copies of this cluster, or of which this cluster is
-     * a copy. A copy results from running a {@code peers.json} recovery on a copy of a server's
-     * disk. In that case, both clusters keep running.
+     * a copy. A cluster is a copy if it was recovered with {@code peers.json} from a cloned server
+     * disk. The original cluster and the copy both keep running.
      */
     Set<String> copies() {
         return Set.copyOf(copies);
@@ -127,9 +126,9 @@ final class Succession {
     }
 
     /**
-     * Checks whether this cluster was recovered from a copy of the disk of {@code other}. This is
-     * the case if {@code other} still uses the Raft ID that the recovered server had before the
-     * recovery. If so, withdraws this cluster's claim to replace the cluster of {@code other}.
+     * Withdraws this cluster's claim to replace the cluster of {@code other} if {@code other} still
+     * uses the Raft ID that the recovered server had before the recovery. In that case, this
+     * cluster was recovered from a copy of that server's disk, and the original is still running.
      */
     private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
         if (self.claimOn(other.clusterId())

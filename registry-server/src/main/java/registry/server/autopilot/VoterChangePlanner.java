@@ -98,8 +98,8 @@ record VoterChangePlanner(
                             && state != State.FAILED
                             && !aliveVoters.contains(raftId)) {
                 // The server has notified the leader that it is leaving, or gossip reports that it
-                // has left. The gossip report is ignored if the server is a voter that still
-                // responds to the leader.
+                // is leaving or has left. The gossip report is ignored if the server is a voter
+                // that still responds to the leader.
                 leaving.add(raftId);
             } else if (state == State.ALIVE) {
                 alive.add(raftId);

@@ -180,11 +180,11 @@ final class VoterManager {
     }
 
     /**
-     * Runs one round of Autopilot on the leader. First transfers leadership if this server's disk
-     * is stalled or its RPC port is unreachable, and then applies the next changes to the Raft
-     * configuration. The changes are skipped if a stalled disk caused a transfer or if another
-     * thread holds the membership lock. Returns true if the configuration has changed, in which
-     * case the caller should call again soon.
+     * Runs one round of Autopilot on the leader. The round first transfers leadership if this
+     * server's disk is stalled or its RPC port is unreachable. It then applies the next changes to
+     * the Raft configuration, unless a stalled disk caused a transfer or another thread holds the
+     * membership lock. Returns true if the configuration has changed. The caller should then run
+     * another round soon.
      */
     boolean reconcile(JraftNode node) {
         if (transferIfDiskStalled(node)) {

@@ -28,7 +28,8 @@ public final class CatalogPermissions {
      * <p>The caller needs {@code node:write} to create or change the node, to write a node check,
      * or to send a registration that has no service or checks. The caller needs {@code
      * service:write} to write a service instance or its checks. If the instance is renamed, that
-     * permission is required for both the old and the new service name.
+     * permission is required for both the old and the new service name. A proxy also requires it
+     * for its destination services.
      */
     static void register(State state, Authorizer caller, CatalogRegistration registration) {
         Node node = CatalogTable.node(state, registration.node());

@@ -15,7 +15,7 @@ import registry.server.state.TableDef;
 
 /**
  * The tables of nodes, service instances and checks, and their lookups. Lookups by name or ID
- * ignore case.
+ * ignore case, unless the method requires a lowercase argument.
  */
 @Deterministic
 public final class CatalogTable {
@@ -73,8 +73,9 @@ public final class CatalogTable {
     }
 
     /**
-     * Returns the node's name in its stored case, or the argument if the node is unknown. Node
-     * lookups ignore case but ACL rules do not, so rules are matched against the stored name.
+     * Returns the node's name as it is capitalized in the catalog, or the argument if the node is
+     * unknown. Node lookups ignore case but ACL rules do not, so rules are matched against the
+     * stored name.
      */
     public static String storedNodeName(StateView state, String node) {
         Node known = node(state, node);

@@ -9,7 +9,7 @@ import registry.api.HealthCheckDefinition;
 import registry.rpc.BodyLimits;
 
 /**
- * The configuration of a server. Create it with {@link #of}, so that adding a component does not
+ * The configuration of a server. Create it with {@link #of}, so that adding a setting does not
  * affect existing callers.
  *
  * @param dataDir the node's data directory; the server shares its RocksDB database with the agent
@@ -76,7 +76,7 @@ public record ServerConfig(
      * @param sessionTtlMin the shortest TTL that a session may have
      * @param autopilot the Autopilot configuration that applies until an operator sets one
      * @param deadServerDelay how long a voter must be dead before Autopilot removes it without a
-     *     replacement. The delay does not apply while the number of voters is even.
+     *     replacement. If the number of voters is even, Autopilot does not wait for this delay.
      */
     public record Options(
             int bootstrapExpect,

@@ -20,7 +20,7 @@ import registry.server.state.Tx;
  *
  * <ol>
  *   <li>The client gives each write a {@link RequestId}: its client ID, a sequence number, and the
- *       lowest number that it still waits for. Every retry has the same client ID and number.
+ *       number of its oldest pending write. Every retry has the same client ID and number.
  *   <li>The leader wraps each command of the write in a {@link DedupOp} and appends it to the Raft
  *       log.
  *   <li>When the state machine applies the first attempt, it stores the result or the rejection in
@@ -29,14 +29,14 @@ import registry.server.state.Tx;
  *   <li>A later attempt finds the stored result and returns it without being applied.
  *   <li>Each write acknowledges all numbers below the client's lowest pending one. Their results
  *       are removed, and a delayed attempt with such a number is rejected.
- *   <li>If an endpoint rejects a retry before it reaches the log, {@link RetryFence} ensures that
- *       an earlier attempt has not been applied and never will be.
+ *   <li>If an endpoint rejects a retry without appending it to the log, {@link RetryFence} ensures
+ *       that an earlier attempt has not been applied and never will be.
  * </ol>
  *
  * <p>The table is bounded:
  *
  * <ul>
- *   <li>A client waits for at most {@link RequestId#WINDOW} writes.
+ *   <li>A client may have at most {@link RequestId#WINDOW} pending writes.
  *   <li>If one client's results would exceed {@link #MAX_CLIENT_BYTES}, only the outcome of a new
  *       write is stored, without its result value.
  *   <li>If the clients with large results together exceed {@link #MAX_LARGE_CLIENTS_BYTES}, the
@@ -56,8 +56,9 @@ public final class DedupTable {
     static final int MAX_CLIENT_BYTES = 512 << 10;
 
     /**
-     * The size up to which a client's stored results count as small. Writes from such a client skip
-     * the check of the table's total size, which keeps ordinary writes cheap.
+     * The size up to which a client's stored results count as small. Small clients do not count
+     * toward the limit on the combined size of stored results. Their writes skip that check, which
+     * keeps ordinary writes cheap.
      */
     static final int SMALL_CLIENT_BYTES = 4 << 10;
 
@@ -139,9 +140,8 @@ public final class DedupTable {
     }
 
     /**
-     * Returns an exception that reports the stored outcome of a write to the client, or empty if no
-     * outcome is stored. For a write that was applied, the exception says that the response was
-     * lost.
+     * Returns the stored outcome of a write as an exception for the client, or empty if no outcome
+     * is stored. For a write that was applied, the exception says that the response was lost.
      */
     public static Optional<ApiException> outcome(State state, RequestId id) {
         CachedResults client = state.table(CLIENTS).get(id.client());

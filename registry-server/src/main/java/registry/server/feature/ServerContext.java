@@ -14,12 +14,14 @@ import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 
 /**
- * The services of one server that features use to create their endpoints and leader tasks.
+ * The dependencies that a server provides to its features. Each feature uses them to create its
+ * endpoints and leader tasks.
  *
  * @param client sends requests to this server; usable only after the server has started
- * @param requestProposer proposes the commands of client requests, and enforces the field limits
+ * @param requestProposer proposes the commands of client requests, and enforces the size limits on
+ *     their fields
  * @param internalProposer proposes the commands of leader tasks, restores and replication, to which
- *     the field limits do not apply
+ *     those size limits do not apply
  * @param clusterTime returns the time for a new command in milliseconds; see {@link
  *     registry.server.state.State#time}
  * @param nanoTime the monotonic clock

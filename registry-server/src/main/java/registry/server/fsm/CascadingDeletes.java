@@ -17,7 +17,8 @@ import registry.server.state.Tx;
  * <ul>
  *   <li>A check that becomes critical or is removed invalidates the sessions bound to it.
  *   <li>A removed node invalidates its sessions and loses its token binding.
- *   <li>An invalidated session releases its locks and deletes its prepared queries.
+ *   <li>An invalidated session releases its locks and deletes its prepared queries. If the
+ *       session's behavior is {@code delete}, the locked keys are deleted.
  * </ul>
  */
 final class CascadingDeletes {

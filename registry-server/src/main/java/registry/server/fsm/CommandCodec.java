@@ -38,7 +38,8 @@ final class CommandCodec {
     private static final int HEADER_BYTES = 18;
 
     /**
-     * The size of the fields that a {@link DedupOp} adds after the header, without the client ID.
+     * The size of the fields that a {@link DedupOp} adds after the header, excluding the client ID
+     * itself but including its length byte.
      */
     private static final int ENVELOPE_BYTES = 22;
 

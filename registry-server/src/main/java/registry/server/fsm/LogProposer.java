@@ -18,7 +18,8 @@ import registry.server.upgrade.FeatureLevelGate;
  * results.
  *
  * @param fsm provides the cluster time of the commands
- * @param wallMillis the wall clock, which commands record only for display
+ * @param wallMillis the wall clock in epoch milliseconds. Commands use it to timestamp health
+ *     changes.
  */
 public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
         implements Proposer {
@@ -31,8 +32,8 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     /**
-     * Proposes a command on its own, without the request ID of the write that the current thread is
-     * handling.
+     * Proposes a command that is not part of the write that the current thread is handling. The
+     * command does not carry the request ID of that write.
      */
     private void proposeOutsideWrite(Op<?> op) {
         submit(op);

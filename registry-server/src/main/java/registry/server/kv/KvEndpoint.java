@@ -29,7 +29,7 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/kv} endpoints. Source: Consul 1.9.8
+ * The {@code /v1/kv} endpoints, modeled on Consul 1.9.8.
  *
  * @param keyListPolicy whether prefix queries require {@code key:list} on the prefix
  */

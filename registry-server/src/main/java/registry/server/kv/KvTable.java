@@ -63,9 +63,8 @@ public final class KvTable {
 
     /**
      * Adjusts a restored pair so that its lock index never decreases. If the restored pair is
-     * locked, its lock index must also be higher than the current one, as after a new acquisition.
-     * The exception is a lock that the current pair already has, with the same session and lock
-     * index.
+     * locked, the restore counts as a new acquisition, so the lock index must increase. No increase
+     * is needed if the current pair already has the same session and lock index.
      */
     private static KvPair restorePair(
             KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {

@@ -150,8 +150,9 @@ public record KvWriteExecutor(Tx tx) {
     }
 
     /**
-     * Starts the pending lock-delays of all locks released at or before {@code index}, counting
-     * from the cluster time {@code time}. Returns the number of delays started.
+     * Starts the pending lock-delays of all locks that were released at or before {@code index}.
+     * Each delay starts at {@code time}, which is in cluster time. Returns the number of delays
+     * started.
      */
     int startLockDelays(long index, long time) {
         List<LockDelay> visible =

@@ -13,8 +13,8 @@ import registry.server.feature.LeaderTask;
 
 /**
  * The thread that runs the leader tasks while this server is the leader. All tasks run at the start
- * of a term and after each signal. Each task also runs when the delay that it returned has elapsed,
- * or one second after it failed.
+ * of a term, and whenever the Raft role or the members may have changed. Each task also runs when
+ * the delay that it returned has elapsed, or one second after it failed.
  */
 public final class LeaderLoop implements AutoCloseable {
 
@@ -61,7 +61,7 @@ public final class LeaderLoop implements AutoCloseable {
             boolean changed = true;
             while (!closed) {
                 long term = leadingTerm.getAsLong();
-                // A follower reports a loss of leadership after every signal, because it may have
+                // A follower calls leadershipLost after every signal, because this server may have
                 // gained and lost leadership between two iterations of this loop.
                 if (lastTerm != 0 && term != lastTerm || changed && term == 0) {
                     leadershipLost.run();

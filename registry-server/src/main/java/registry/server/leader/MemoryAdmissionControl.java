@@ -80,7 +80,7 @@ public final class MemoryAdmissionControl implements Proposer {
     /**
      * The number of bytes that updates have added to existing rows while the heap was at least
      * three quarters full. Only tables with the {@link MemoryAccounting#untilFull} policy are
-     * counted.
+     * counted. The count is reset when the heap is no longer more than five eighths full.
      */
     @GuardedBy("this")
     private long updatedBytes;
@@ -169,8 +169,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /**
-     * Returns the number of bytes that a command adds to the tables with the {@link
-     * MemoryAccounting#untilFull} policy.
+     * Returns the number of bytes that a command adds to the tables whose policy is {@link
+     * MemoryAccounting#untilFull}.
      */
     private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()

@@ -19,13 +19,13 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * A proposer that limits the product of two values for each service instance: the total length of
- * its tags and the number of its checks.
+ * A proposer that limits the repeated tag length of each service instance. This is the total length
+ * of the instance's tags, multiplied by the number of its checks.
  *
  * <p>Snapshots and responses repeat the tags of an instance in each of its checks, which can make
  * the output very large. {@link MemoryAdmissionControl} does not detect this growth, because the
  * checks share one copy of the tags in memory. An instance that already exceeds the limit can still
- * be updated, as long as the update does not increase the product.
+ * be updated, as long as the update does not increase its repeated tag length.
  */
 public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
     private static final long MAX_LENGTH = 1 << 20;

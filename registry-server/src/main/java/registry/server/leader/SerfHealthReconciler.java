@@ -45,8 +45,8 @@ import registry.server.state.StateStore;
  * <ul>
  *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
  *       critical once its probes have failed for about as long as gossip takes to detect a failure.
- *   <li>Gossip already considered the member failed or left when the term began. This server may
- *       have been partitioned and hold an outdated record, so a probe must confirm the record.
+ *   <li>Gossip reported the member as failed or left at the start of the term. This server may have
+ *       been partitioned and hold an outdated record, so a probe must confirm the record.
  *   <li>Gossip has dropped the member or reports it as left, but the node is bound to an agent's
  *       token. Gossip can be forged, so a probe must fail before the node is deregistered.
  * </ul>
@@ -78,8 +78,8 @@ public final class SerfHealthReconciler {
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
     /**
-     * How long the leader waits for the agent of an imported node to join. The node is left
-     * unchanged during this time, and is deregistered if the agent does not join.
+     * How long the leader waits for the agent of a node that was imported from Consul to join. The
+     * node is left unchanged during this time, and is deregistered if the agent does not join.
      */
     private static final Duration IMPORTED_NODE_TIMEOUT = Duration.ofMinutes(10);
 
@@ -126,7 +126,8 @@ public final class SerfHealthReconciler {
      * Creates a reconciler.
      *
      * @param self the name of this server's node, which the reconciler never deregisters
-     * @param reconnectTimeout the time after which a node that is unknown to gossip is deregistered
+     * @param reconnectTimeout the time after which a node that is unknown to gossip is
+     *     deregistered. Imported nodes use {@link #IMPORTED_NODE_TIMEOUT} instead.
      */
     public SerfHealthReconciler(
             StateStore store,
@@ -227,8 +228,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Deregisters the node of a failed member that gossip has dropped. Returns false if the node
-     * may not be deregistered yet, in which case the next run tries again.
+     * Deregisters the node of a failed member that gossip has dropped. Returns false if
+     * deregistering the node is not allowed yet, in which case the next run tries again.
      */
     private boolean deregisterForgotten(String name) {
         Node node = CatalogTable.node(store.current(), name);
@@ -397,11 +398,11 @@ public final class SerfHealthReconciler {
 
     /**
      * Probes a node that is unknown to gossip, and marks it critical once the probes have failed
-     * for long enough. The node is not probed if {@code isNew} is true and the node has no node ID.
+     * for long enough. A node without a node ID is not probed during its grace period.
      *
-     * @param isNew whether the node became unknown to gossip within the last {@code
-     *     AGENTLESS_GRACE_PERIOD}. False if the node was already unknown when this leader's term
-     *     began.
+     * @param isNew whether the node is in its grace period, which starts when the node becomes
+     *     unknown to gossip and lasts for {@code AGENTLESS_GRACE_PERIOD}. A node that was already
+     *     unknown when this leader's term began has no grace period.
      */
     private void probeUnknown(String name, boolean isNew) {
         Node node = nodeUnlessCritical(name);

@@ -6,8 +6,8 @@ import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
 
 /**
- * The endpoint that reports the leader and the voters to agents in other datacenters, for {@code
- * /v1/status?dc=}.
+ * The endpoint that reports the leader and the voters to agents in other datacenters. Those agents
+ * use it for {@code /v1/status/leader?dc=} and {@code /v1/status/peers?dc=}.
  *
  * @param server the server in this process
  */

@@ -33,7 +33,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/query} endpoints, which manage and execute prepared queries. Source: Consul 1.9.8
+ * The {@code /v1/query} endpoints, which manage and execute prepared queries. The behavior follows
+ * Consul 1.9.8.
  */
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
 
@@ -156,9 +157,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
-     * Returns the ID of the query in the path, after checking that the query exists and that the
-     * caller may change it. The state machine repeats the existence check, but checking here
-     * reports an unknown ID before any validation error.
+     * Returns the query ID from the request path, after checking that the query exists and that the
+     * caller may change it. The state machine repeats the existence check. The check here ensures
+     * that an unknown ID is reported before any validation error.
      */
     private static String authorizedQueryId(State state, Authorizer caller, ServerRequest request) {
         String id = Keys.fold(request.name());
@@ -262,7 +263,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     /**
      * Serves {@code /v1/query/ID-OR-NAME/execute}. The response lists the matching instances, which
-     * are shuffled for each request. This endpoint does not support blocking queries.
+     * are shuffled for each request. Instances on the {@code near} node come first. This endpoint
+     * does not support blocking queries.
      */
     public ReadPlan execute(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);

@@ -160,7 +160,7 @@ public final class JraftNode implements AutoCloseable {
     /**
      * Starts the first election of a new cluster as soon as a quorum is connected. A new cluster
      * has no leader, so there is no need to wait for the election timeout. Runs only on the first
-     * of the initial voters.
+     * of the initial voters, and gives up after one election timeout.
      */
     private void startFirstElection() {
         long deadlineNanos =
@@ -194,8 +194,8 @@ public final class JraftNode implements AutoCloseable {
         }
         int bytes = command.length;
         if (bytes > RaftConnections.MAX_COMMAND_BYTES) {
-            // The command would not fit into an RPC frame, so the leader would retry its
-            // replication forever.
+            // The command would not fit into an RPC frame, so the leader would keep trying to
+            // replicate it forever.
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
         // Increment both counters before checking either limit, because decrementPending() always
@@ -364,8 +364,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot if the server is idle and one is due. On a ready leader, also records that
-     * the local state is current. Call this every second.
+     * Requests an early snapshot if the server is idle, the state is small and the log has grown
+     * enough. On a ready leader, also records that the local state is current. Call this every
+     * second.
      */
     public void maintain() {
         if (!closed) {
@@ -375,9 +376,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Schedules a snapshot on the snapshot thread. JRaft puts snapshot requests into the state
-     * machine thread's queue. This method may be called on the state machine thread, which would
-     * deadlock if it waited for room in its own queue.
+     * Schedules a snapshot on the snapshot thread. A separate thread is needed because the caller
+     * may be the state machine thread. JRaft puts snapshot requests into that thread's queue, so
+     * the caller would deadlock if the queue were full.
      */
     private void requestSnapshot() {
         snapshotThread.execute(() -> {
@@ -388,7 +389,7 @@ public final class JraftNode implements AutoCloseable {
 
     /**
      * Waits until JRaft's applied index has caught up with the state machine. Otherwise JRaft could
-     * skip the snapshot because it sees no new entries.
+     * skip a requested snapshot because it sees no new entries.
      */
     private void awaitAppliedIndex() {
         long targetIndex = fsm.appliedIndex();
@@ -398,9 +399,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot if an entry has been applied since the previous snapshot. Without a new
-     * entry, a snapshot must not be requested from JRaft. JRaft would skip the snapshot but still
-     * truncate the log up to the previous snapshot.
+     * Takes a snapshot if an entry has been applied since the previous snapshot. Otherwise, this
+     * method must not call JRaft, because JRaft would skip the snapshot but still truncate the log
+     * up to the previous snapshot.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {

@@ -32,8 +32,8 @@ import registry.server.storage.NodeStore;
  * <p>Each append is one batch with one fsync. A failed write halts the process; see {@link
  * NodeStore}. Only one thread writes the log, but any thread may read it.
  *
- * <p>A command is encoded as a type byte, the term (8 bytes) and the command. Any other entry is
- * encoded as a type byte followed by JRaft's V2 encoding.
+ * <p>A command entry is encoded as a type byte, the term (8 bytes) and the command's bytes. Any
+ * other entry is encoded as a type byte followed by JRaft's V2 encoding.
  */
 final class RaftLog implements LogStorage {
     private static final byte COMMAND = 1;

@@ -245,7 +245,8 @@ public record RaftMembers(
      * Returns whether JRaft's quorum check may run now. JRaft makes the leader step down after a
      * single election timeout without a quorum, which is too soon. The check is therefore skipped
      * while a quorum is late to respond. It resumes when a quorum responds, or after {@link
-     * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts. This wait is longer during election backoff.
+     * #STEP_DOWN_TIMEOUT_FACTOR} election timeouts. During election backoff, that limit is
+     * multiplied by the backoff factor.
      */
     boolean shouldCheckQuorum() {
         long quorumContactMillis;

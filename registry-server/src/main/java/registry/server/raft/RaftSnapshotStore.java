@@ -183,8 +183,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     }
 
     /**
-     * Deletes all snapshot files except the two given ones. Each of these two was either verified
-     * or written by this process, so a damaged file is never kept in place of a valid one.
+     * Deletes all snapshot files except the two given ones. This process has verified or written
+     * both of them, so a damaged file is never kept in place of a valid one.
      */
     private void prune(StoredSnapshot newer, @Nullable StoredSnapshot older) throws IOException {
         for (Path file : files(dir)) {

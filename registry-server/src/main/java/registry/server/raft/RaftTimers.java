@@ -42,14 +42,16 @@ public final class RaftTimers implements RaftTimerFactory {
 
     private static final Map<String, ElectionBackoff> BACKOFFS = new ConcurrentHashMap<>();
 
-    /** The condition that must be true before a node runs its quorum check, by JRaft node ID. */
+    /**
+     * The condition that must be true before a node runs its quorum check. The map is keyed by
+     * JRaft node ID.
+     */
     private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS =
             new ConcurrentHashMap<>();
 
     /**
-     * Registers a condition for a node's quorum check, in which a leader steps down if it has lost
-     * contact with a quorum. The check is postponed until the condition returns true. Call this
-     * before the node starts.
+     * Postpones a node's quorum check until the condition returns true. The quorum check makes a
+     * leader step down if it has lost contact with a quorum. Call this before the node starts.
      */
     static void setQuorumCheckCondition(String name, BooleanSupplier condition) {
         QUORUM_CHECK_CONDITIONS.put(name, condition);

@@ -15,8 +15,8 @@ import org.apache.commons.io.function.IOFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A download of a peer's snapshot that runs on a dedicated thread. The file is synced and verified
- * before it is installed.
+ * A download of a peer's snapshot. The download runs on a dedicated thread, and the file is synced
+ * and verified before it is installed.
  */
 final class SnapshotDownloader extends SnapshotCopier {
     private final String uri;

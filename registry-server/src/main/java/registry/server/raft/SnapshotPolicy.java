@@ -18,8 +18,8 @@ final class SnapshotPolicy {
     private static final long MIN_EARLY_SNAPSHOT_LOG_BYTES = 1 << 20;
 
     /**
-     * The state size limit for the early snapshots that {@link #requestIfIdle} requests. No early
-     * snapshot is taken if the previous snapshot was at least this large.
+     * The size limit for early snapshots. {@link #requestIfIdle} requests a snapshot only if the
+     * previous snapshot was smaller than this.
      */
     private static final long SMALL_STATE_BYTES = 16 << 20;
 

@@ -38,8 +38,8 @@ public final class WriteTimeout {
     }
 
     /**
-     * Waits for the result of a proposal. A timeout leaves the proposal itself pending, because it
-     * still occupies the Raft queue and may be applied later.
+     * Waits for the result of a proposal. A timeout does not complete {@code proposal}, because the
+     * command still occupies the Raft queue and may be applied later.
      *
      * @throws ExecutionException if the proposal fails or times out. After a timeout, the cause is
      *     an {@link ApiException} of kind {@code UNKNOWN}.

@@ -57,7 +57,7 @@ public final class BlockingQueries implements AutoCloseable {
 
     /**
      * The maximum size of a cached response. A larger response is generated separately for each
-     * client while it is being sent.
+     * client and streamed.
      */
     private static final int MAX_CACHED_RESPONSE_BYTES = 1 << 20;
 
@@ -265,8 +265,9 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Returns whether the query should stop waiting. This is the case if its index exceeds the
-     * client's, if the caller's ACL rules have changed, or if the query would now fail.
+     * Returns whether the query should stop waiting. This is the case if the result's index exceeds
+     * the index in the request, if the caller's ACL rules have changed, or if the query would now
+     * fail.
      *
      * @param rules the caller's ACL rules when the query started
      */
@@ -429,7 +430,7 @@ public final class BlockingQueries implements AutoCloseable {
 
         /**
          * Adds the query metadata: the index, whether a leader is known, and the time since the
-         * last contact with it.
+         * last contact with the leader.
          */
         ApiResponse withQueryMeta(ApiResponse response) {
             StreamingBody content = response.content();

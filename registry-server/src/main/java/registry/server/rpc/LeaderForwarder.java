@@ -298,9 +298,9 @@ public final class LeaderForwarder extends RetryingServerClient {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);
         }
-        // If leaderWaitMillis is 0, the request may have been relayed by a server that knows no
-        // leader. Relaying it again could create a loop, so handle it locally if this server knows
-        // no leader either.
+        // If leaderWaitMillis is 0, the request may have been relayed by a server that does not
+        // know the leader. If this server does not know the leader either, handle the request
+        // locally, because relaying it again could create a loop.
         return leaderWaitMillis == 0 && local.leader().isEmpty()
                 ? local.call(request)
                 : super.call(request, leaderWaitMillis);

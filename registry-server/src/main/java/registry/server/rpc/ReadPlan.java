@@ -12,10 +12,10 @@ import registry.server.state.State;
 /**
  * A validated read that can be evaluated against any state.
  *
- * <p>Blocking queries and caching depend on two rules. First, {@code index} never decreases from
- * one state to the next, and increases whenever the result changes, so equal indexes imply equal
- * results. The index may also increase without a change. Second, every change of the result touches
- * one of the {@code watches}.
+ * <p>Blocking queries and caching depend on two rules. First, every change of the result touches
+ * one of the {@code watches}. Second, {@code index} never decreases, and it increases whenever the
+ * result changes. Equal indexes therefore imply equal results, but the index may also increase
+ * without a change.
  *
  * @param watches the path prefixes whose changes may affect the result; if empty, the read never
  *     blocks
@@ -36,8 +36,7 @@ public record ReadPlan(
          *
          * @param state a view of the state that contains only the rows that the caller may read.
          *     For an unfiltered route, it contains all rows.
-         * @param caller the caller's permissions, which are needed only for checks in addition to
-         *     the row filtering
+         * @param caller the caller's permissions, for ACL checks that row filtering does not cover
          */
         @Nullable Object evaluate(State state, Authorizer caller);
     }

@@ -20,8 +20,8 @@ import registry.rpc.ServerRequest;
  *
  * <ol>
  *   <li>The first attempt runs on the calling thread. It is aborted if it calls {@link
- *       #markExpensive}, or if the caller has restricted permissions and the read examines more
- *       than {@link #MAX_CHEAP_ROWS} rows.
+ *       #markExpensive}, or if it {@linkplain #countRow counts} more than {@link #MAX_CHEAP_ROWS}
+ *       rows. Table reads count rows only if the caller has restricted permissions.
  *   <li>The second attempt waits for a per-client permit and runs on a platform thread. The
  *       operating system preempts that thread, whereas a virtual thread would occupy its carrier.
  * </ol>
@@ -32,8 +32,8 @@ public final class ReadThrottle {
     private static final int MAX_CHEAP_ROWS = 256;
 
     /**
-     * The character in {@link ServerRequest#client} that separates the agent's host from the name
-     * of the client that called the agent.
+     * The separator between the two parts of {@link ServerRequest#client}. The first part is the
+     * agent's host, and the second is the name of the client that called the agent.
      */
     static final char AGENT_SEPARATOR = ' ';
 
@@ -105,8 +105,8 @@ public final class ReadThrottle {
     }
 
     private static <T> T runExpensive(String client, Function<ReadThrottle, T> read) {
-        // An agent can make up client names to evade the per-client limit, so all clients of an
-        // agent also share one limit.
+        // An agent can make up client names to evade the per-client limit, so a second limit
+        // applies to all clients of an agent together.
         int separator = client.indexOf(AGENT_SEPARATOR);
         String agent = separator < 0 ? client : client.substring(0, separator);
         try (var _ = ClientQuota.LONG_READS_PER_CLIENT.acquire(client, 1);

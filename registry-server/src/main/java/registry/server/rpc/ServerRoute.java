@@ -107,7 +107,7 @@ public final class ServerRoute<E> implements RpcRoute {
     private final Set<RouteFlag> flags;
     private final String timerName;
 
-    /** The handler of a write or a leader query, or null for a query. */
+    /** The handler of a write or a leader query, or null if the kind is {@link Kind#QUERY}. */
     private final @Nullable Handler<E> handler;
 
     /** The implementation of a query, or null for a write or a leader query. */
@@ -205,8 +205,8 @@ public final class ServerRoute<E> implements RpcRoute {
     }
 
     /**
-     * Returns a copy of this write route that tells agents to record the request duration in the
-     * given metric.
+     * Returns a copy of this write route with a latency metric. Agents record the duration of each
+     * request in that metric.
      */
     public ServerRoute<E> timedAs(String metric) {
         return new ServerRoute<>(kind, method, path, params, flags, metric, handler, query);

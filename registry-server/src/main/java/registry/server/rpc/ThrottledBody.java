@@ -11,9 +11,9 @@ import registry.rpc.StreamingBody;
 import registry.server.state.StateStore;
 
 /**
- * A response body that is generated from a state while the client reads it. The number of threads
- * that generate such bodies is limited to half the number of CPUs (at least one), so that small
- * requests are not starved.
+ * A response body that is generated from an immutable version of the replicated state while the
+ * client reads the response. The number of threads that generate such bodies is limited to half the
+ * number of CPUs (at least one), so that small requests are not starved.
  *
  * <p>A slow client keeps the old state in memory, including rows that have since been replaced or
  * deleted. When those rows exceed an eighth of the heap, the writing thread is interrupted.

@@ -92,8 +92,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         var create = new SessionOp.Create(session, graceMillis);
         String id = timers.renewing(session.id(), () -> proposer.propose(create));
         // If this request is a retry, the first attempt may already have created a session with a
-        // different ID. The proposal then returns that ID, so restart the timer for the returned
-        // ID as well.
+        // different ID. The proposal then returns the ID of that session, so restart its TTL timer
+        // as well.
         return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
     }
 
@@ -128,8 +128,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Returns the check IDs in a field, or serfHealth if the field is absent. An explicitly empty
-     * {@code Checks} or {@code NodeChecks} disables all node checks.
+     * Returns the check IDs in the named field of the request body, or only {@code serfHealth} if
+     * the field is absent.
      */
     private static List<String> nodeChecks(RequestBodyDecoder body, String name) {
         return body.has(name) ? body.list(name, String.class) : DEFAULT_CHECKS;
@@ -200,8 +200,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     /**
      * Proposes a command if the caller has {@code session:write} on at least one node, or if ACLs
      * are in warn mode. Otherwise evaluates the command locally, so that unauthorized callers
-     * cannot append to the Raft log. Local evaluation loses no changes: either the command is
-     * denied, or the session does not exist and there is nothing to change.
+     * cannot append to the Raft log. A command that is evaluated locally never changes the state:
+     * either it is denied, or the session does not exist.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();

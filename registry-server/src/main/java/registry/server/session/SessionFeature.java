@@ -69,7 +69,7 @@ public final class SessionFeature implements Feature {
                         "sessions",
                         term -> {
                             // Restart all TTLs once per term, because a new leader cannot know
-                            // which renewals failed to reach its predecessor.
+                            // which renewals failed to reach the previous leader.
                             if (lastTerm.get() != term && timers.nextDeadline().isPresent()) {
                                 server.internalProposer().propose(new SessionOp.ResetTtls(term));
                             }

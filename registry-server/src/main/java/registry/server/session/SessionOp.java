@@ -101,9 +101,9 @@ public sealed interface SessionOp<R> extends Op<R> {
     }
 
     /**
-     * A command that restarts the TTL of every session. A new leader proposes it, because renewals
-     * may have failed to reach the previous leader. The result is the number of sessions with a
-     * TTL.
+     * A command that restarts the TTL of every session. A new leader proposes this command, because
+     * renewals may have failed to reach the previous leader. The result is the number of sessions
+     * with a TTL.
      */
     record ResetTtls(long term) implements SessionOp<Integer> {
         @Override

@@ -42,8 +42,8 @@ public sealed interface RestoreOp extends Op<Boolean> {
     }
 
     /**
-     * A command that replaces the state with the archive that consists of {@code parts} staged
-     * chunks.
+     * A command that replaces the state with the contents of an uploaded snapshot archive. The
+     * archive must already be staged in {@code parts} chunks.
      */
     record Commit(String restore, int parts) implements RestoreOp {
         @Override

@@ -110,7 +110,7 @@ public final class SnapshotArchive {
     }
 
     /**
-     * Replaces the state in a transaction with the content of an archive.
+     * Replaces the state with the content of an archive, as part of the transaction {@code tx}.
      *
      * @throws IOException if the archive is invalid
      */

@@ -2,8 +2,7 @@ package registry.server.state;
 
 /**
  * A command that changes the replicated state. Commands in the Raft log are Java records that are
- * encoded as JSON. Each of them is declared as a {@code CommandType} by the feature that it belongs
- * to.
+ * encoded as JSON. Each feature declares a {@code CommandType} for each of its commands.
  *
  * @param <R> the type of the result
  */

@@ -88,8 +88,8 @@ public final class StateWatches {
                     matching.add(buckets.remove(prefix));
                     prefix = buckets.lowerKey(prefix);
                 } else {
-                    // This key is not a prefix of the path. Any remaining match must be a prefix
-                    // of both the key and the path, so skip to their common prefix.
+                    // This bucket's key is not a prefix of the path. Any remaining match must be a
+                    // prefix of both the key and the path, so skip to their common prefix.
                     prefix = buckets.floorKey(Strings.commonPrefix(path, prefix));
                 }
             }

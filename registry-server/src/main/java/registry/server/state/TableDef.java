@@ -46,7 +46,7 @@ public record TableDef<R>(
     public interface RestoreMapper<R> {
 
         /**
-         * Returns the row to store.
+         * Returns the row to store in place of {@code row}, which comes from the restored snapshot.
          *
          * @param current the existing row with the same key, or null
          */

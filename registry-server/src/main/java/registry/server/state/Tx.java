@@ -128,7 +128,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Inserts a row, or replaces the row with the same key.
+     * Inserts a row, or replaces the row with the same key. The exceptions below are thrown only if
+     * the transaction has a schema.
      *
      * @throws IllegalStateException if no feature declares the table
      * @throws UndeclaredFeatureLevelException if the table or the row needs a higher feature level
@@ -181,7 +182,9 @@ public final class Tx implements StateView {
         };
     }
 
-    /** Returns the estimated memory of the rows that the command has replaced or deleted. */
+    /**
+     * Returns the estimated size, in bytes, of the rows that the command has replaced or deleted.
+     */
     long replacedBytes() {
         return replacedBytes;
     }

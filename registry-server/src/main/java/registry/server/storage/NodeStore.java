@@ -121,8 +121,8 @@ public class NodeStore implements AutoCloseable {
         List<ColumnFamilyHandle> handles = new ArrayList<>();
         @Nullable RocksDB opened = null;
         try {
-            // Require all column families only if the database contains data. An empty database
-            // may lack some of them if power was lost while it was being created.
+            // A database that contains data must have all column families. An empty database may
+            // lack some of them if power was lost while it was being created.
             if (syncWalAndCheckForData(database)) {
                 requireFamilies(database);
             }

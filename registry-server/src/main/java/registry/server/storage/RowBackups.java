@@ -100,8 +100,8 @@ public final class RowBackups implements AutoCloseable {
         if (Files.notExists(file)) {
             return;
         }
-        // Use a separate channel, because a failed write closes the output stream and may leave
-        // earlier records unsynced.
+        // Open a separate channel, because a failed write may have closed the output stream. The
+        // records written before that failure still need to be synced.
         try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
             channel.force(true);
             DurableFiles.syncDirectory(directory);

@@ -18,7 +18,7 @@ import registry.server.state.ResultType;
 public final class TxnResultType implements ResultType<TxnResult> {
     /**
      * The JSON form of a {@link TxnResult}. It holds the rows in a {@code List} instead of an
-     * {@code Iterable}, so that they can be decoded.
+     * {@code Iterable}, so that the rows can be decoded from JSON.
      */
     private record Stored(
             @Nullable List<TxnResult.Row> results, @Nullable List<TxnResult.Failure> errors) {}

@@ -203,8 +203,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * With five voters, the leader must not remove a dead voter until a replacement is available.
-     * The dead voter may return and be needed for a quorum.
+     * With five voters, the leader must keep a dead voter until a replacement is available or
+     * {@code deadServerDelay} has passed. The dead voter may return and be needed for a quorum.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})

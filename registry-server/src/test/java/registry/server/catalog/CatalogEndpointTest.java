@@ -205,8 +205,8 @@ class CatalogEndpointTest {
             putCheck("other", serviceId, "passing", "");
             assertThat(passingIndex()).isEqualTo(test.consensus.index());
 
-            // Removing a critical check also makes the instance passing. This happens when
-            // maintenance mode ends.
+            // Removing a critical check also makes the instance passing. For example, a critical
+            // check is removed when maintenance mode ends.
             putCheck("other", serviceId, "critical", "");
             test.deregister("{\"Node\":\"n\",\"CheckID\":\"other\"}");
             assertThat(passingIndex()).isEqualTo(test.consensus.index());

@@ -13,13 +13,13 @@ import registry.api.KvWrite;
 import registry.api.json.Json;
 
 /**
- * A record of the KV writes that any server has applied, with their index, result and time. Tests
- * use it to learn the outcome of a write whose response was lost. This class also verifies that all
- * servers apply the same writes.
+ * A record of the KV writes that any server has applied, with their index, result and time.
+ * Deletions are not recorded. Tests use the record to learn the outcome of a write whose response
+ * was lost. This class also verifies that all servers apply the same writes.
  */
 final class AppliedWrites {
     /**
-     * An applied write.
+     * An applied write. {@code written} is the result that the state machine returned for it.
      *
      * @param nanos the {@link System#nanoTime} at which the first server applied it
      */

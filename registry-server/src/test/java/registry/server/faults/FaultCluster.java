@@ -78,8 +78,8 @@ final class FaultCluster implements AutoCloseable {
             if (incarnation != null) {
                 return;
             }
-            // JRaft allows only one node per Raft ID in a process, so wait for the previous one to
-            // close.
+            // JRaft allows only one node per Raft ID in a process, so wait until this server's
+            // previous incarnation has closed.
             cleanup.join();
             try {
                 if (Files.exists(dir)) {
@@ -209,7 +209,10 @@ final class FaultCluster implements AutoCloseable {
         return await().atMost(Duration.ofSeconds(60)).until(this::leader, Objects::nonNull);
     }
 
-    /** Sets a key, and retries if the leader changes. */
+    /**
+     * Sets a key on the leader. Retries for up to 60 seconds if the write fails with an API error,
+     * for example because the leader has changed.
+     */
     void put(String key, String value) {
         var write = new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
         await().atMost(Duration.ofSeconds(60))

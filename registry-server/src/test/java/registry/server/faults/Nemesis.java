@@ -266,7 +266,8 @@ final class Nemesis {
         leaving.relinquishLeadership();
         cluster.gossip.setState(node.name, State.LEFT);
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(2);
-        // The server may never learn of its removal, because the leader stops replicating to it.
+        // Limit the wait. The server may never learn of its removal, because the leader stops
+        // replicating to it.
         while (leaving.isVoter() && System.nanoTime() - end < 0) {
             sleepMillis(20);
         }

@@ -37,7 +37,8 @@ class PeerAddressCopyTest {
             Node node = cluster.nodes.getFirst();
             awaitBackups(node);
 
-            // The simulated crash leaves only the database and the snapshots.
+            // The simulated crash keeps only the database and the snapshots, so the backup of the
+            // peer addresses is lost.
             node.kill(false);
             node.start();
 

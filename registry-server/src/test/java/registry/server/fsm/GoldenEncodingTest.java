@@ -42,7 +42,7 @@ import registry.server.state.Tx;
 
 /**
  * Pins the encoding of every command and every table row. The names of record components and enum
- * constants are the format of the Raft log and of snapshots.
+ * constants are part of the Raft log and snapshot formats.
  *
  * <p>Each feature level has a golden file with the encodings that it adds. Never change the file of
  * a released level: running servers and existing data directories depend on it. To rename a

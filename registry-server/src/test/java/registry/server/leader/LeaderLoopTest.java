@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 
 class LeaderLoopTest {
     /**
-     * On a busy host, a server can gain and lose leadership before the loop observes the term. The
-     * loop must still report the loss.
+     * On a busy host, a server can gain and lose leadership before the leader loop notices that the
+     * server was the leader. The loop must still report the loss.
      */
     @Test
     void reportsLeadershipLossForUnobservedTerm() {

@@ -88,7 +88,7 @@ class SerfHealthReconcilerTest {
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
-    /** Starts a new term in which n2 is passing in the catalog but unknown to gossip. */
+    /** Starts a new Raft term in which node n2 is passing in the catalog but unknown to gossip. */
     private void restartWithoutMember(ProbeResult probeResult) {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         await().until(() -> health("n2").contains("\"passing\""));

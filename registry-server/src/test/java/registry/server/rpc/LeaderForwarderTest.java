@@ -557,8 +557,8 @@ class LeaderForwarderTest {
     }
 
     /**
-     * A retried write can reach a server that has already applied the write but knows no leader.
-     * The retry must fail until a leader is elected.
+     * A retried write can reach a server that has already applied the write but does not know the
+     * leader. The retry must fail until a leader is elected.
      */
     @Test
     void retryOfAppliedWriteFailsUntilLeaderIsElected() {

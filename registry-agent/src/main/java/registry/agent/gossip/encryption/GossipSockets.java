@@ -118,7 +118,8 @@ public final class GossipSockets extends DefaultSocketFactory {
 
     /**
      * Logs a warning if the error means that this node or the peer rejected the handshake. Other
-     * I/O errors are not logged. The warnings are rate-limited for each peer address.
+     * I/O errors are not logged. The warnings are rate-limited for each combination of event and
+     * peer address.
      */
     void logRejection(String event, @Nullable InetAddress peer, IOException error) {
         if (error instanceof HandshakeRejectedException

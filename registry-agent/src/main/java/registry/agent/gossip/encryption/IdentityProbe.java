@@ -77,7 +77,10 @@ public final class IdentityProbe {
         return send(address, new Request(expected, false), keyring, TOTAL_TIMEOUT);
     }
 
-    /** Asks the member at {@code relay} to probe another member. Blocks for six seconds at most. */
+    /**
+     * Probes a member indirectly, through the member at {@code relay}. Blocks for six seconds at
+     * most.
+     */
     public static ProbeResult sendIndirect(
             InetSocketAddress relay, Identity expected, Keyring keyring) {
         return send(relay, new Request(expected, true), keyring, INDIRECT_TIMEOUT);

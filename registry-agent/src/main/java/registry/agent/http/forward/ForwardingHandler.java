@@ -40,8 +40,8 @@ final class ForwardingHandler {
     private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
     /**
-     * The timeout for repeating an interrupted read. The timeout is short, because an interrupt
-     * usually means that the client has disconnected.
+     * The timeout for the single retry of a read whose thread was interrupted. The timeout is
+     * short, because an interrupt usually means that the client has disconnected.
      */
     private static final Duration FINAL_READ_TIMEOUT = Duration.ofSeconds(1);
 
@@ -203,8 +203,8 @@ final class ForwardingHandler {
         if (cached != null && !isTooOld(cached, maxStale)) {
             return toHttpResponse(read, cached, true);
         }
-        // If the cache returned a response, it was too stale to use. In that case a blocking query
-        // has already waited in the cache, so it must not wait again on the server.
+        // At this point, any cached response is too stale to use. A blocking query that got such a
+        // response has already waited in the cache, so it must not wait again on the server.
         ServerRequest request =
                 cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
         ApiResponse response = read(request, maxStale);
@@ -226,7 +226,8 @@ final class ForwardingHandler {
             headers.add(new Header("X-Cache", isCacheHit ? "HIT" : "MISS"));
             if (isCacheHit) {
                 // As in Consul, Age is 0 for a cache entry that background refresh keeps current.
-                // An entry counts as current only if its server knew a leader.
+                // An entry counts as current only if the server that sent the response knew the
+                // leader.
                 boolean isRefreshed = usesCache(read) && response.queryMeta().leader();
                 long ageSeconds = isRefreshed ? 0 : response.lastContactMillis() / 1_000;
                 headers.add(new Header("Age", Long.toString(ageSeconds)));
@@ -258,7 +259,7 @@ final class ForwardingHandler {
             response = serverClient.call(request);
         } catch (InterruptedException e) {
             // The interrupt means that the client has closed the connection. The client may have
-            // closed only its sending side and still expect a response, so repeat the read without
+            // closed only its sending side and may still expect a response. Repeat the read without
             // waiting for a change.
             response =
                     serverClient.call(

@@ -55,7 +55,7 @@ record OperatorRoutes(
     }
 
     /**
-     * Lists the datacenters with empty coordinate lists, because network coordinates are not
+     * Lists the datacenters. Their coordinate lists are empty, because network coordinates are not
      * measured.
      */
     private ApiResponse datacenterCoordinates(ApiRequest request) {

@@ -83,7 +83,8 @@ final class FairEndPoint extends SocketChannelEndPoint {
             FairScheduler.REQUESTS.execute(client, virtualThreads, task);
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
             // A virtual thread is waiting for more of the request body, and the task only wakes
-            // that thread. Queue the wakeup, so that the thread resumes in this client's turn.
+            // that thread. Queue the wakeup, so that the thread resumes when the scheduler next
+            // serves this client.
             FairScheduler.REQUESTS.resume(
                     client, lastReader, () -> Invocable.invokeNonBlocking(task));
         } else {

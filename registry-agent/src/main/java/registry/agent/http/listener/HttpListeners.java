@@ -145,9 +145,9 @@ public final class HttpListeners implements AutoCloseable {
         configuration.addCustomizer(new HostHeaderCustomizer());
         var http2 = new HTTP2ServerConnectionFactory(configuration);
         http2.setMaxConcurrentStreams(MAX_STREAMS);
-        // Jetty limits the rate of events such as stream cancellations, and closes a connection
-        // that exceeds this number per second. The limit is high enough for a client to cancel all
-        // of its queries at once.
+        // Jetty closes a connection that causes too many events per second, such as stream
+        // cancellations. The limit is high enough for a client to cancel all of its queries at
+        // once.
         http2.setRateControlFactory(new WindowRateControl.Factory(4 * MAX_STREAMS));
         http2.setStreamIdleTimeout(IDLE_TIMEOUT_MILLIS);
         return http2;

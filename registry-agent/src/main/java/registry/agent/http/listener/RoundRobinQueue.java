@@ -41,7 +41,7 @@ final class RoundRobinQueue {
         this.selector = selector;
     }
 
-    /** Queues a task, which must not block. */
+    /** Queues a task to run on the selector thread. The task must not block. */
     void add(Object client, Runnable task) {
         synchronized (this) {
             pending.computeIfAbsent(client, _ -> new ArrayDeque<>()).add(task);

@@ -35,7 +35,8 @@ public interface AgentControl {
      * @param level {@code trace}, {@code debug}, {@code info}, {@code warn} or {@code err}; may be
      *     more verbose than the agent's log level
      * @param json whether to format lines as with {@code log_json}
-     * @param lines called on the logging thread; must not block or log
+     * @param lines the consumer of the lines. It runs on the thread that logs a line, and must not
+     *     block or log.
      */
     Closeable tapLog(String level, boolean json, Consumer<String> lines);
 

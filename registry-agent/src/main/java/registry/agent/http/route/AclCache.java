@@ -67,8 +67,8 @@ public final class AclCache {
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /**
-     * The interval at which a client agent checks whether ACLs have been enabled. It can be long,
-     * because enabling ACLs requires a server restart.
+     * The interval at which a client agent checks whether ACLs have been enabled. The interval can
+     * be long, because enabling ACLs requires a server restart.
      */
     private static final Duration ACL_STATUS_POLL_INTERVAL = Duration.ofSeconds(30);
 
@@ -405,7 +405,7 @@ public final class AclCache {
          *
          * <p>The token stays cached if the servers have ACLs disabled, and is dropped if they
          * reject it. Any other error marks the servers as unreachable. The token then stays cached
-         * only if it already has permissions or the down policy is {@code allow}.
+         * only if its permissions are already known or the down policy is {@code allow}.
          */
         private boolean handleRefreshFailure(ApiException error) {
             if (error.kind() == ApiException.Kind.ACL_DISABLED) {

@@ -12,7 +12,7 @@ import {Name} from './text.js';
 
 export const TEMPLATES = '/v1/acl/templated-policies';
 
-/** A longer list of policies or roles gets a filter field. */
+/** The maximum number of policies or roles that are listed without a filter field. */
 const MAX_UNFILTERED_OPTIONS = 10;
 
 const NameField = ({draft, update}) => html`
@@ -88,7 +88,7 @@ const GrantFields = ({draft, update}) => html`
         rows=${draft.TemplatedPolicies} blank=${{TemplateName: 'builtin/dns'}}
         onChange=${TemplatedPolicies => update({TemplatedPolicies})}/>`;
 
-/** Checkboxes that link policies or roles. */
+/** Checkboxes that select the policies or roles to link to the object being edited. */
 function LinkPicker({legend, kind, links = [], onChange}) {
     const [filter, setFilter] = useState('');
     const result = query(kind.listPath);

@@ -19,7 +19,10 @@ const directGrants = holder => [
     ]),
 ];
 
-/** Returns the holder's roles from `roles`. For a role that is not there, returns only the link. */
+/**
+ * Looks up each of a token's roles in `roles`. If a role is not found, the result contains the
+ * token's reference to that role (its ID and name) instead.
+ */
 const rolesOf = (holder, roles) =>
     (holder.Roles ?? []).map(link => roles.find(role => role.ID === link.ID) ?? link);
 
@@ -32,7 +35,10 @@ export function grantsOf(holder, roles = []) {
     return [...roleGrants, ...directGrants(holder)];
 }
 
-/** `roles` is the list of all roles, from which the inherited grants of a token are read. */
+/**
+ * Shows the policies, roles and identities of a token or role. `roles` lists all roles, and is used
+ * to look up the grants that a token inherits.
+ */
 export function Grants({holder, roles = []}) {
     const grants = grantsOf(holder, roles);
     const hasFullAccess = [holder, ...rolesOf(holder, roles)]

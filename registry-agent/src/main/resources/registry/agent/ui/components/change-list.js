@@ -48,7 +48,10 @@ function Subject({change}) {
         <small><${Name} text=${instance}/></small>`;
 }
 
-/** A row for one change, or for consecutive changes of one check. It shows the worst status. */
+/**
+ * A row for one change, or for consecutive changes of one check. The icon shows the latest status,
+ * and the text describes the change with the worst status.
+ */
 function Change({changes, dimmed}) {
     const [latest] = changes;
     const descriptions = changes.map(describeChange);

@@ -20,7 +20,7 @@ const splitList = text => text.split(/[\s,]+/).filter(Boolean);
 export function ListInput({value, onChange, ...attributes}) {
     const [typed, setTyped] = useState('');
     const items = value ?? [];
-    // Keep the text as typed, with any trailing comma, while it represents the current value.
+    // Show the text as typed, including a trailing comma, as long as it parses to `value`.
     const text = splitList(typed).join() === items.join() ? typed : items.join(', ');
     const update = next => {
         setTyped(next);

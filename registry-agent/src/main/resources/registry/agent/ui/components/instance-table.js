@@ -77,7 +77,10 @@ const columns = onNode => [
     },
 ];
 
-/** `entries` are as in /v1/health/service. With `onNode`, rows name services, not nodes. */
+/**
+ * A table of service instances. `entries` has the format of a /v1/health/service response. If
+ * `onNode` is set, the table has a service column instead of a node column.
+ */
 export function InstanceTable({entries, search, onNode}) {
     const rows = entries.map(toRow).filter(row => !search || matches(search, rowTerms(row)));
     return html`

@@ -13,7 +13,7 @@ import {Dialog} from './dialog.js';
 import {DocsLink} from './docs.js';
 import {Name} from './text.js';
 
-/** Lists the known datacenters, starting with the agent's own. */
+/** The API path that lists the known datacenters, starting with the agent's own. */
 export const DATACENTERS = '/v1/catalog/datacenters';
 
 /** The entries of the main navigation. `sections` are the first segments of their routes. */

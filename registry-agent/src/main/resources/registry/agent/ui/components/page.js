@@ -71,7 +71,7 @@ export function Pending({result: {error}}) {
     return error ? html`<${ErrorNotice} message=${error.message}/>` : html`<${Loading}/>`;
 }
 
-/** Shown in place of an instance or node that a query has not returned. */
+/** Shown in place of an instance or node that is still loading or was not found. */
 export function NotFound({result, item}) {
     if (result.data === undefined) {
         return html`<${Pending} result=${result}/>`;

@@ -24,7 +24,8 @@ const ProblemLink = ({problem, text = problem.Message}) =>
 /** @param {{group: object}} props one of the groups that `groupProblems` returns */
 export function ProblemCard({group: {problem, effects, remediation}}) {
     const status = problemStatus(problem);
-    // A long message has the form "SUMMARY: DETAILS". For a node, the effects replace the details.
+    // A long message has the form "SUMMARY: DETAILS". If a node problem causes other problems
+    // (`effects`), the card lists those instead of the details.
     const isSplit = effects.length > 0 || ['servers', 'haproxy'].includes(problem.Kind);
     const [title, details] = isSplit ? problem.Message.split(/: (.*)/s) : [problem.Message];
     const visibleCauses = problem.Causes.filter(cause =>

@@ -67,7 +67,7 @@ export function List({items, children}) {
         </ul>`;
 }
 
-/** A group of rows. To save memory, it is empty while it is far outside the viewport. */
+/** A group of rows. To save memory, a full group renders no rows while far from the viewport. */
 function Chunk({rows, columns, rowKey}) {
     const body = useRef();
     const [isNear, setNear] = useState(true);

@@ -11,7 +11,7 @@ import {ExternalLink, Link, Name} from './text.js';
 
 const INITIALLY_VISIBLE_TARGETS = 8;
 
-/** The status and label for each state that a report can give a server. */
+/** The status and label for each state of an HAProxy server in a registry-haproxy report. */
 const SERVER_STATES = new Map([
     ['up', ['passing', 'Up']],
     ['drained', ['maintenance', 'Draining']],
@@ -26,7 +26,11 @@ export function describeServerState(state, reason) {
     return {status, label: reason ? `${label} (${reason})` : label};
 }
 
-/** @param {{service: string, entries: object[]}} props `entries` are as in /v1/health/service */
+/**
+ * A diagram for each HAProxy backend that routes requests to the service.
+ *
+ * @param {{service: string, entries: object[]}} props `entries` are as in /v1/health/service
+ */
 export function Traffic({service, entries}) {
     const diagrams = haproxyReports().flatMap(report => report.services
         .filter(backend => backend.service === service)
@@ -38,7 +42,7 @@ export function Traffic({service, entries}) {
         && html`<${Section} title="Traffic" controls=${controls}>${diagrams}<//>`;
 }
 
-/** Returns the name that reports use for an instance. */
+/** Returns the name that registry-haproxy reports use for an instance. */
 const reportedName = ({Node, Service}) => `${Node.Node}/${Service.ID}`;
 
 /** Returns the backend's servers and the instances that it excludes, largest share first. */

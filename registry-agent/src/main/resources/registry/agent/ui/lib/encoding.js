@@ -9,7 +9,7 @@ export function encodeBase64(text) {
     return btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
 }
 
-/** Returns null if the bytes are not valid UTF-8. */
+/** Decodes UTF-8 bytes to a string. Returns null if the bytes are not valid UTF-8. */
 export function decodeUtf8(bytes) {
     try {
         return new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(bytes);

@@ -4,7 +4,7 @@ import {combinedStatus, isMaintenanceCheck, SERF_HEALTH} from './status.js';
 /** The CheckID of an entry that records a leader election. */
 const LEADER_ELECTION = '_leader_election';
 
-/** Shorter runs of routine changes are not collapsed. */
+/** The minimum number of consecutive routine changes that are collapsed into one group. */
 const MIN_COLLAPSED_CHANGES = 3;
 
 export const isElection = change => change.CheckID === LEADER_ELECTION;

@@ -1,7 +1,9 @@
 // Keyboard shortcuts.
 
 /**
- * @param {{href: string, shortcut: string}[]} sections the pages that "g" and a letter open
+ * Installs the keyboard shortcuts. Typing "g" and then a section's shortcut opens that section.
+ *
+ * @param {{href: string, shortcut: string}[]} sections
  */
 export function installShortcuts(sections) {
     let previousKey = '';

@@ -11,7 +11,8 @@ function rootCausesOf(problem, nodeProblems) {
             node.Name === problem.Name && node.Causes[0].CheckID === SERF_HEALTH);
     }
     // The server marks a degraded service as Suppressed if failing nodes are the only cause and its
-    // requests do not fail in HAProxy. Any other degraded service has a cause of its own.
+    // requests do not fail in HAProxy. An unsuppressed service that still has a healthy instance
+    // therefore has a cause of its own.
     const hasOwnCause = problem.Kind === 'service' && problem.Healthy > 0 && !problem.Suppressed;
     if (problem.Kind === 'node' || hasOwnCause) {
         return [];
@@ -25,7 +26,8 @@ function rootCausesOf(problem, nodeProblems) {
  * Returns one group for each root cause, most severe first.
  *
  * A problem caused only by failing nodes has no group of its own. It is one of the `effects` of
- * each of those nodes. Every remediation appears once, preferably in the group of a node.
+ * each of those nodes. The group of a node always shows its remediation. Other groups omit a
+ * remediation that is already shown.
  *
  * @returns {{problem: object, effects: object[], remediation?: string}[]}
  */

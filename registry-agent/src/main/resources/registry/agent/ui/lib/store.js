@@ -1,4 +1,4 @@
-// Keeps the API responses that the current page needs up to date.
+// Fetches the API responses that the current page needs, and keeps them up to date.
 //
 // A browser allows only six connections per host for all of its tabs, so the UI cannot run one
 // blocking query per resource. Instead, one loop does the following:
@@ -41,7 +41,10 @@ let listener = () => {};
 /** @returns {Result} the latest result for a subscribed path */
 export const query = path => results.get(path) ?? {};
 
-/** Returns the latest response of /v1/health/summary, or undefined until it has loaded. */
+/**
+ * Returns the latest result of /v1/health/summary, or undefined until it has loaded. If the request
+ * failed, the summary describes the error.
+ */
 export const healthSummary = () => summary;
 
 /** Returns the health summary's problem for a service, node or HAProxy, if there is one. */
@@ -87,7 +90,7 @@ export function togglePause() {
     listener();
 }
 
-/** Restarts all loops, which fetches the polled paths immediately. */
+/** Restarts the watch and poll loops, so that the polled paths are fetched immediately. */
 export function refresh() {
     pollLoops.forEach(loop => loop.abort());
     pollLoops.clear();
@@ -178,7 +181,8 @@ async function watch(signal) {
 
 /** Fetches the indexes with a two-second blocking query. Returns an empty object on failure. */
 function fetchIndexes(minIndex, signal) {
-    // Any server can respond, unless it is partitioned from a cluster that still has a leader.
+    // Allow stale reads. While the cluster has a leader, max_stale rules out a response from a
+    // server that has lost contact with the leader.
     const consistency = summary?.Leader === false ? 'stale' : 'stale&max_stale=5s';
     const path = `/v1/internal/ui/indexes?${consistency}&wait=2s&index=${minIndex}`;
     return getJson(path, {signal: withTimeout(signal)}).catch(() => ({}));

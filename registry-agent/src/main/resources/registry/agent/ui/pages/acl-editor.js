@@ -18,7 +18,7 @@ import {useSubmit} from '../components/form.js';
 import {ErrorNotice, Notice, PageHeader, Pending, Properties} from '../components/page.js';
 import {Name} from '../components/text.js';
 
-/** The route parameter that replaces the ID for a new object. */
+/** The route parameter that is used instead of an ID when creating an object. */
 const CREATE = 'create';
 
 const FIELDS = new Map([[TOKEN, TokenFields], [POLICY, PolicyFields], [ROLE, RoleFields]]);
@@ -47,7 +47,7 @@ const Header = ({kind, title, children}) => html`
         html`<a href=${aclHref(kind)}>${capitalize(kind.plural)}</a>`,
     ]}>${children}<//>`;
 
-/** The fields of an object and, as children, the buttons below them. */
+/** The form for a token, policy or role. The children are the buttons below the fields. */
 function ObjectForm({kind, draft, setDraft, submission, readOnly, children}) {
     const id = kind.idOf(draft);
     const update = fields => setDraft(current => ({...current, ...fields}));

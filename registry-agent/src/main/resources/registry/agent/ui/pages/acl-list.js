@@ -80,7 +80,7 @@ const allRoles = () => query(ROLE.listPath).data ?? [];
 
 function AclTable({kind, search}) {
     const result = query(kind.listPath);
-    // Without the roles, a token with an administrator's role would look unprivileged.
+    // Wait for the roles too. Otherwise a token with an administrator role would look unprivileged.
     const pending = [result, query(ROLE.listPath)].find(each => !each.data || each.error);
     if (pending) {
         return html`<${Pending} result=${pending}/>`;

@@ -42,7 +42,8 @@ function HeapWarning() {
 
 function Servers({search}) {
     const result = query(AUTOPILOT_STATE);
-    // Only the leader knows the servers' health, so an earlier response would be misleading.
+    // Only the leader knows the servers' health. After an error, the previous response would be
+    // misleading, so do not show it.
     if (!result.data || result.error) {
         return html`<${Pending} result=${result}/>`;
     }

@@ -16,7 +16,7 @@ import {kvBreadcrumbs, parentPrefix} from './kv-list.js';
 
 const MAX_HEX_DUMP_BYTES = 4_096;
 
-/** The longest value that the suggested command includes. It reads longer values from a file. */
+/** The longest value to include in the suggested command. A longer value appears as @FILE. */
 const MAX_INLINE_VALUE_LENGTH = 60;
 
 const keyPath = key => url`/v1/kv/${key}`;
@@ -64,7 +64,10 @@ async function fetchExactFlags(key) {
     return /"Flags":\s*(\d+)/.exec(await response.text())[1];
 }
 
-/** `pair` is undefined for a key that does not exist, and `stored` is the pair's value as text. */
+/**
+ * The editor for a key's value. `pair` is undefined if the key does not exist. `stored` is the
+ * stored value as text.
+ */
 function Editor({name, pair, stored, size}) {
     const index = pair?.ModifyIndex ?? 0;
     // The stored value on which the edited text is based.
@@ -143,7 +146,10 @@ function Details({pair, size, text}) {
             <a href=${url`#/sessions?q=${pair.Session}`}>session ${pair.Session}</a>`}`;
 }
 
-/** `stored` is the other client's value, or undefined if it deleted the key. */
+/**
+ * Warns that another client changed the key during the edit. `stored` is the new value, or
+ * undefined if the key was deleted.
+ */
 const Conflict = ({stored, onDiscard, onKeep}) => html`
     <${Notice} status="warning" role="alert">
         <div class="stack">

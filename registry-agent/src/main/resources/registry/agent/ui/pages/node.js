@@ -12,7 +12,7 @@ import {ListResult, NotFound, PageHeader, Properties, Section} from '../componen
 import {Name} from '../components/text.js';
 import {HISTORY_LIMIT, instanceLanes, Timeline} from '../components/timeline.js';
 
-/** Returns the path of a node with its services and checks. */
+/** Returns the API path for reading a node together with its services and checks. */
 export const nodePath = name => url`/v1/internal/ui/node/${name}`;
 
 export const nodeHistoryPath = name => url`/v1/health/history?node=${name}&limit=${HISTORY_LIMIT}`;

@@ -1,4 +1,5 @@
-// The sign-in page. It also replaces any other page when the UI cannot work without a token.
+// The sign-in page. It replaces the requested page if the token is invalid. It also does so if ACLs
+// hide data from a signed-out user who has not chosen to continue anonymously.
 import {html, useState} from '../vendor/preact.js';
 import {
     areAclsDisabled, currentToken, isTokenInvalid, needsSignIn, signIn, signOut, tokenName,
@@ -18,7 +19,7 @@ export const isSignInRequired = () =>
 
 export const signInPage = {title: () => 'Sign in', View: SignIn};
 
-/** Opens the Overview if the route is #/sign-in. Any other route stays, so its page appears. */
+/** Leaves the sign-in page: opens the Overview from #/sign-in, and keeps any other route. */
 function leave() {
     if (currentRoute().section === 'sign-in') {
         navigate('#/');

@@ -40,13 +40,19 @@ record HaproxyReport(
         boolean serving,
         Map<String, Instant> expiringCertificates,
         List<Backend> services) {
-    /** How long after its last report a stopped registry-haproxy is still listed as a problem. */
+    /**
+     * The maximum time for which a registry-haproxy process that has stopped reporting is listed as
+     * a problem, measured from its last report.
+     */
     private static final Duration MAX_REPORT_AGE = Duration.ofDays(1);
 
     /** How long HAProxy may be out of sync with the catalog before a problem is reported. */
     private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
 
-    /** The time that registry-haproxy may take to resume reporting after its agent restarts. */
+    /**
+     * How long registry-haproxy has to resume reporting after its agent restarts. After that, the
+     * missing report counts as a problem.
+     */
     private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(30);
 
     /** The interval at which registry-haproxy republishes an unchanged report. */
@@ -139,8 +145,8 @@ record HaproxyReport(
     }
 
     /**
-     * Returns the most important problem in this report, or empty if there is none. Call this only
-     * if the process is still reporting.
+     * Returns the most important problem in this report, or empty if there is none. Call this
+     * method only if the registry-haproxy process is still publishing reports.
      *
      * @param serviceHealth the health of each service, by lowercase name
      */

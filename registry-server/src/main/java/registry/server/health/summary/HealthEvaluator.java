@@ -111,7 +111,7 @@ final class HealthEvaluator {
             SortedMap<String, Absent> unavailable,
             SortedSet<String> disconnected) {}
 
-    /** The failure rate of an HAProxy backend, and the backend servers that cause it. */
+    /** The failure rate of an HAProxy backend, and the backend servers whose requests fail. */
     record Failing(String haproxyNode, int percent, List<String> servers) {}
 
     private final State state;

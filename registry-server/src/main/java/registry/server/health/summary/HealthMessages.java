@@ -75,9 +75,9 @@ final class HealthMessages {
 
     /**
      * Returns the headline of the summary. If the most severe problem concerns a service, the
-     * headline names all services that are in the same state. Otherwise, the headline is the
-     * message of that problem. If there are no problems, the headline reports that, or that no
-     * services are registered.
+     * headline names up to {@code MAX_NAMES} services in that state and counts the rest. Otherwise,
+     * the headline is the message of that problem. If there are no problems, the headline says that
+     * the cluster is healthy or that no services are registered.
      *
      * @param problems sorted from most to least severe
      * @param complete false if ACLs hid some of the data from the caller
@@ -338,7 +338,8 @@ final class HealthMessages {
     /**
      * Describes agent or CA certificates that have expired or will expire soon.
      *
-     * @param firstExpiry when the first certificate expires, or null if they have already expired
+     * @param firstExpiry when the first certificate expires, or null if the certificates have
+     *     already expired
      */
     static String certificates(boolean isCa, List<String> nodes, @Nullable Instant firstExpiry) {
         String expiry =

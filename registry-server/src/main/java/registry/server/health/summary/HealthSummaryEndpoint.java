@@ -94,8 +94,9 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private volatile @Nullable Instant leaderSince;
 
     /**
-     * When each current problem first appeared, by {@link #key}. Used for problems that have no
-     * start time of their own.
+     * The time at which each current problem first appeared, by {@link #key}. Used for problems
+     * that have no start time of their own. The time is null if the problem already existed when
+     * this server became the leader.
      */
     private volatile Map<String, @Nullable Instant> firstSeen = Map.of();
 
@@ -209,8 +210,9 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      * other servers have only gossip.
      */
     Servers servers() {
-        // Do not wait for the background thread. An operator who replaces servers one at a time
-        // must not see a healthy cluster after gossip has noticed that a voter is gone.
+        // Find the missing voters now instead of waiting for the background thread. An operator who
+        // replaces servers one at a time must not see a healthy cluster after gossip has noticed
+        // that a voter is gone.
         Map<String, Absent> missingVoters = lastMissingVoters.updateAndGet(this::findMissingVoters);
         boolean isLeader = consensus.isReadyLeader();
         var unavailable = new TreeMap<String, Absent>(isLeader ? Map.of() : missingVoters);
@@ -273,8 +275,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
                 updateFirstSeen(summary, leaderSince == null ? null : now);
                 leaderSince = leaderSince == null ? now : leaderSince;
-                // Log a message only if two consecutive evaluations produce it, to skip transient
-                // problems.
+                // To avoid logging transient problems, log a message only if two consecutive
+                // evaluations produce it.
                 if (summary.message().equals(previousMessage)
                         && !summary.message().equals(loggedMessage)) {
                     loggedMessage = summary.message();
