@@ -99,8 +99,10 @@ final class HostSettingsIT {
             assertThat(provider.inputReader().lines().anyMatch("ACCEPT"::equals)).isTrue();
             var config =
                     Map.of(
-                            "JWKSURL", "https://127.0.0.1:" + port + "/",
-                            "JWKSCACert", Files.readString(certificates.ca()));
+                            "JWKSURL",
+                            "https://127.0.0.1:" + port + "/",
+                            "JWKSCACert",
+                            Files.readString(certificates.ca()));
             byte[] method = Json.write(Map.of("Name", "old", "Type", "jwt", "Config", config));
             assertThat(agent.client().put("/v1/acl/auth-method", method, TIMEOUT).isOk()).isTrue();
 

@@ -53,8 +53,8 @@ final class ClusterComponents {
     final @Nullable Server server;
 
     /**
-     * The directory of remote datacenters. It is null if this is a client agent or if
-     * {@code retry_join_wan} is empty.
+     * The directory of remote datacenters. It is null if this is a client agent or if {@code
+     * retry_join_wan} is empty.
      */
     private final @Nullable WanDirectory datacenters;
 

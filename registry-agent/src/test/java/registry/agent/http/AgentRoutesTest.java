@@ -1,7 +1,5 @@
 package registry.agent.http;
 
-import registry.agent.config.AgentConfig;
-import registry.agent.config.TestConfigs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -14,6 +12,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.TestConfigs;
 import registry.api.json.Json;
 
 /**

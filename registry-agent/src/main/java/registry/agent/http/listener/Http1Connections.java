@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Idle connections stay open indefinitely between requests. Some {@code Host} values are
  * accepted even though Jetty would reject them: {@code :8500}, {@code [127.0.0.1]:8500} and the
- * empty value. Go clients send {@code :8500} if the configured address has no host.
- * {@link RequestHeaderParser} limits the memory used by large headers.
+ * empty value. Go clients send {@code :8500} if the configured address has no host. {@link
+ * RequestHeaderParser} limits the memory used by large headers.
  */
 final class Http1Connections extends HttpConnectionFactory {
     /**
