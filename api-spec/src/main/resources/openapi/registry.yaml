@@ -1141,7 +1141,7 @@ paths:
         '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/agent/service/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/service_id'
     get:
       operationId: agentService
       tags: [agent]
@@ -1193,7 +1193,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/service/deregister/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/service_id'
     put:
       operationId: agentServiceDeregister
       tags: [agent]
@@ -1211,7 +1211,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/service/maintenance/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/service_id'
     put:
       operationId: agentServiceMaintenance
       tags: [agent]
@@ -1233,7 +1233,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/health/service/id/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/service_id'
     get:
       operationId: agentHealthById
       tags: [agent]
@@ -1394,7 +1394,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/deregister/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/check_id'
     put:
       operationId: agentCheckDeregister
       tags: [agent]
@@ -1409,7 +1409,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/run/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/check_id'
     put:
       operationId: agentCheckRun
       tags: [agent]
@@ -1427,7 +1427,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
   /v1/agent/check/pass/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/check_id'
     put:
       operationId: agentCheckPass
       tags: [agent]
@@ -1446,7 +1446,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/warn/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/check_id'
     put:
       operationId: agentCheckWarn
       tags: [agent]
@@ -1465,7 +1465,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/fail/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/check_id'
     put:
       operationId: agentCheckFail
       tags: [agent]
@@ -1484,7 +1484,7 @@ paths:
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/update/{id}:
     parameters:
-      - $ref: '#/components/parameters/id'
+      - $ref: '#/components/parameters/check_id'
     put:
       operationId: agentCheckUpdate
       tags: [agent]
@@ -3520,11 +3520,17 @@ components:
       required: true
       description: The key or prefix. An empty prefix matches all keys and requires the `recurse` or `keys` parameter.
       schema: {type: string}
-    id:
+    service_id:
       name: id
       in: path
       required: true
-      description: ID of the service instance (for a service endpoint) or of the check (for a check endpoint).
+      description: ID of the service instance.
+      schema: {type: string}
+    check_id:
+      name: id
+      in: path
+      required: true
+      description: ID of the check.
       schema: {type: string}
     state:
       name: state

@@ -99,8 +99,9 @@ final class SnapshotIT {
     /**
      * Verifies that a client agent resyncs its local state after a restore has reverted its catalog
      * entries. In the snapshot, the service {@code web} is passing. Before the restore, the test
-     * restarts the agent with an empty data directory, so that {@code web} becomes critical, and
-     * then registers a second service. Both changes must be in the catalog after the restore.
+     * restarts the agent with an empty data directory. This discards the saved status of the
+     * service's TTL check, which resets the check to critical. The test then registers a second
+     * service. Both changes must be in the catalog after the restore.
      */
     @Test
     void agentStateOverridesRestoredCatalog() throws Exception {

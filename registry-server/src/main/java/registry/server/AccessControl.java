@@ -78,8 +78,10 @@ final class AccessControl implements AclFilter {
     }
 
     /**
-     * Returns the state with each table's ACL filter applied. A table without a filter is empty in
-     * the result. Nothing is hidden from a caller with all permissions, or on an unfiltered route.
+     * Returns the part of the state that the caller may see. All rows are visible if the caller has
+     * all permissions or the route has the flag {@link RouteFlag#UNFILTERED}. Otherwise, each
+     * table's ACL filter selects the visible rows, and a table that defines no ACL filter appears
+     * empty.
      */
     @Override
     public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {

@@ -223,8 +223,8 @@ class GossipMembershipTest {
     }
 
     /**
-     * During startup, the agent adds listeners and publishes its gossip metadata before it opens
-     * the gossip port. This test makes the calls in the same order.
+     * The agent can open the gossip port in the background during startup, so it may add listeners
+     * and publish its gossip metadata before the port is open. This test forces that order.
      */
     @Test
     void keepsFactsAndListenersAddedBeforeOpen() throws Exception {

@@ -658,8 +658,8 @@ public final class Reconciler implements Runnable {
                 if (loadedVersion == desiredVersion) {
                     forceReload(
                             service.key()
-                                    + ": all free server slots have been used before, and HAProxy versions "
-                                    + "before 3.2 cannot reassign them if \"http-reuse never\" is set");
+                                    + ": no unused server slots remain; with \"http-reuse never\", "
+                                    + "HAProxy older than 3.2 must reload to reassign a slot");
                 }
             } else if (!slotLayout.grow(service, slots.size())) {
                 int unplacedCount = plan.unplaced().size();
