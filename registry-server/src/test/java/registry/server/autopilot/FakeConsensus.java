@@ -12,6 +12,10 @@ import registry.server.raft.Consensus;
 /** A fake cluster of three voters in which the first is the leader. */
 public final class FakeConsensus implements Consensus {
     final List<String> unresponsive = new ArrayList<>();
+
+    /** The voters whose name and address are unknown, by ID. */
+    public final List<String> unnamed = new ArrayList<>();
+
     AutopilotConfig configured = AutopilotConfig.DEFAULT;
 
     @Override
@@ -28,7 +32,10 @@ public final class FakeConsensus implements Consensus {
     public List<Peer> peers() {
         List<Peer> peers = new ArrayList<>();
         for (String name : List.of("s1", "s2", "s3")) {
-            peers.add(new Peer(name, name, "10.0.0.1:8300", name.equals("s1"), true));
+            peers.add(
+                    unnamed.contains(name)
+                            ? new Peer(name, "", "", false, true)
+                            : new Peer(name, name, "10.0.0.1:8300", name.equals("s1"), true));
         }
         return peers;
     }

@@ -210,9 +210,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      * other servers have only gossip.
      */
     Servers servers() {
-        // Find the missing voters now instead of waiting for the background thread. An operator who
-        // replaces servers one at a time must not see a healthy cluster after gossip has noticed
-        // that a voter is gone.
+        // Find the missing voters now, because the background thread's result can be a second old.
+        // Operators who replace servers one at a time rely on the reported failure tolerance.
         Map<String, Absent> missingVoters = lastMissingVoters.updateAndGet(this::findMissingVoters);
         boolean isLeader = consensus.isReadyLeader();
         var unavailable = new TreeMap<String, Absent>(isLeader ? Map.of() : missingVoters);
@@ -224,7 +223,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             boolean isEstablishedLeader = first != null && first.isBefore(graceCutoff);
             for (ServerHealth server : autopilot.health().servers()) {
                 Instant since = Instant.parse(server.stableSince());
-                Absent failure = missingVoters.get(server.name());
+                String name = displayName(server.name(), server.address(), server.id());
+                Absent failure = missingVoters.get(name);
                 if (failure == null && isEstablishedLeader && since.isBefore(graceCutoff)) {
                     boolean isDisconnected = disconnected.contains(server.address());
                     failure =
@@ -233,7 +233,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                                     since);
                 }
                 if (failure != null && server.voter() && !server.healthy()) {
-                    unavailable.put(server.name(), failure);
+                    unavailable.put(name, failure);
                 }
             }
         }
@@ -247,7 +247,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private SortedSet<String> disconnected(Set<String> missingVoters) {
         Set<String> unreached = consensus.unreachableVoters();
         return consensus.peers().stream()
-                .filter(peer -> !missingVoters.contains(peer.node()))
+                .filter(peer -> !missingVoters.contains(displayName(peer)))
                 .map(Consensus.Peer::address)
                 .filter(unreached::contains)
                 .collect(Collectors.toCollection(TreeSet::new));
@@ -325,15 +325,19 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         return current;
     }
 
-    /**
-     * Returns the voter's node name, or else its address or ID. A new server may know a voter only
-     * by its ID until it has copied the cluster's data.
-     */
     private static String displayName(Consensus.Peer peer) {
-        if (!peer.node().isEmpty()) {
-            return peer.node();
+        return displayName(peer.node(), peer.address(), peer.id());
+    }
+
+    /**
+     * Returns a voter's node name, or else its address, or else its ID. The name and the address
+     * are empty if this server has had no contact with the voter since it started.
+     */
+    private static String displayName(String node, String address, String id) {
+        if (!node.isEmpty()) {
+            return node;
         }
-        return peer.address().isEmpty() ? peer.id() : peer.address();
+        return address.isEmpty() ? id : address;
     }
 
     @Override

@@ -40,4 +40,13 @@ class HealthSummaryEndpointTest {
                 .as("the start time of the failure does not move")
                 .isEqualTo(unavailable);
     }
+
+    @Test
+    void reportsVoterByIdIfItsNameIsUnknown() {
+        members.put("s1", "10.0.0.1", 8300, State.ALIVE, "s1");
+        members.put("s2", "10.0.0.1", 8300, State.ALIVE, "s2");
+        consensus.unnamed.add("s3");
+
+        assertThat(endpoint.servers().unavailable()).containsOnlyKeys("s3");
+    }
 }
