@@ -1,5 +1,6 @@
 package registry.agent.gossip;
 
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
@@ -17,7 +18,7 @@ import registry.rpc.encryption.HandshakeRejectedException;
 
 /**
  * A helper for {@code join} requests. It checks each requested address for a reachable agent, and
- * adds the reachable addresses to {@link RetryJoin}. The error messages match Consul's.
+ * adds the reachable addresses to {@link RetryJoin}. Errors use Consul's format.
  */
 record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
@@ -70,6 +71,8 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
                         case ConnectException _ -> "connect: connection refused";
                         case NoRouteToHostException _ -> "connect: no route to host";
                         case SocketTimeoutException _ -> "i/o timeout";
+                        case EOFException _ ->
+                                "the peer closed the connection; check that the address is a gossip port";
                         default -> Objects.requireNonNullElse(e.getMessage(), e.toString());
                     };
             throw new IOException(

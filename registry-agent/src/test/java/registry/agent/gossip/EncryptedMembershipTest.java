@@ -35,6 +35,15 @@ class EncryptedMembershipTest {
     }
 
     @Test
+    void joinDoesNotBlameKeyIfAddressIsNotGossipPort() throws IOException {
+        try (var alone = start(node("n1", freePort()).with(keyring(KEY_ONE)));
+                var web = TestNode.webServer()) {
+            assertThatThrownBy(() -> alone.join(List.of("127.0.0.1:" + web.getLocalPort())))
+                    .hasMessageContaining("unexpected handshake reply");
+        }
+    }
+
+    @Test
     void admitsOnlyNodesWithMatchingKey() throws Exception {
         int first = freePort();
         try (var n1 = start(node("n1", first).with(keyring(KEY_ONE)));

@@ -90,15 +90,7 @@ class GossipMembershipTest {
     @Test
     void joinExplainsThatAddressIsNotGossipPort() throws IOException {
         try (var alone = start(node("n1", freePort()));
-                var web = new ServerSocket(0, 1, LOOPBACK)) {
-            Thread.startVirtualThread(() -> {
-                try (var connection = web.accept()) {
-                    connection.getOutputStream().write('H'); // The start of an HTTP response.
-                    connection.getInputStream().readAllBytes();
-                } catch (IOException e) {
-                    // The assertion below fails if the reply was not sent.
-                }
-            });
+                var web = TestNode.webServer()) {
             assertThatThrownBy(() -> alone.join(List.of("127.0.0.1:" + web.getLocalPort())))
                     .hasMessageContaining("check that the address is a gossip port");
         }

@@ -148,4 +148,18 @@ record TestNode(
         ((GossipTcp) member.protocol().getTransport()).clearConnections(false);
         member.close();
     }
+
+    /** Returns a listener that sends the first byte of an HTTP response to its first client. */
+    static ServerSocket webServer() throws IOException {
+        var listener = new ServerSocket(0, 1, LOOPBACK);
+        Thread.startVirtualThread(() -> {
+            try (var connection = listener.accept()) {
+                connection.getOutputStream().write('H');
+                connection.getInputStream().readAllBytes();
+            } catch (IOException e) {
+                // The test fails on its own if the byte was not sent.
+            }
+        });
+        return listener;
+    }
 }

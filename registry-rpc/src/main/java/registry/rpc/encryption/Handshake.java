@@ -112,12 +112,17 @@ public final class Handshake {
         Reply reply = readReply(in);
         if (reply != Reply.ACCEPTED) {
             throw new NoCommonKeyException(
-                    reply == Reply.UNKNOWN_KEY
-                            ? "No installed keys could decrypt the message: this node and the "
-                                    + "peer have no gossip key in common; check encrypt on both "
-                                    + "nodes, or add the missing key with \"registry keyring "
-                                    + "-install=KEY\""
-                            : "this node has a gossip key (encrypt), but the peer has none");
+                    switch (reply) {
+                        case UNKNOWN_KEY ->
+                                "No installed keys could decrypt the message: this node and the "
+                                        + "peer have no gossip key in common; check encrypt on both "
+                                        + "nodes, or add the missing key with \"registry keyring "
+                                        + "-install=KEY\"";
+                        case ENCRYPTION_DISABLED ->
+                                "this node has a gossip key (encrypt), but the peer has none";
+                        default ->
+                                "unexpected handshake reply; check the port number of the address";
+                    });
         }
         int keyIndex = in.readUnsignedByte();
         if (keyIndex >= keys.size()) {
