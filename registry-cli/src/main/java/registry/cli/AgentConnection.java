@@ -325,6 +325,9 @@ final class AgentConnection implements AutoCloseable {
         if (response.text().strip().equals("ACL not found")) {
             return "\nThe token does not exist. It may have been deleted or may have expired.";
         }
+        if (response.text().startsWith("ACL not found:")) {
+            return ""; // The message already names the missing object, such as an auth method.
+        }
         if (response.text().contains("reset index")) {
             return "\nIf the bootstrap token is lost, write the reset index to the file "
                     + "acl-bootstrap-reset in the leader's data directory and try again.";
