@@ -73,7 +73,7 @@ import registry.server.upgrade.FeatureLevelOp;
  * <p>The test discovers all commands and routes automatically. Each of them must succeed at least
  * once, except for the routes in {@code NEVER_SUCCEED}. If you add a command or a route, extend
  * {@link #VALID} and {@link #BODIES} so that the test can generate valid input for it. Set {@code
- * -Dregistry.seed} to repeat a run.
+ * -Dregistry.seed} to repeat a soak run.
  */
 class ExtremeValuesTest {
     private static final int MIN_ROUNDS = 6;
@@ -239,16 +239,12 @@ class ExtremeValuesTest {
 
     @Test
     void acceptedRequestsSurviveSnapshotsAndEveryRouteStillResponds() throws Exception {
-        assertThat(checkRequests(Long.getLong("registry.seed", 1)))
-                .as("routes without a successful request")
-                .isEmpty();
+        assertThat(checkRequests(1)).as("routes without a successful request").isEmpty();
     }
 
     @Test
     void everyCommandTypeSurvivesSnapshotsWithoutRequestLimits() throws Exception {
-        assertThat(checkCommands(Long.getLong("registry.seed", 1)))
-                .as("command types that were never applied")
-                .isEmpty();
+        assertThat(checkCommands(1)).as("command types that were never applied").isEmpty();
     }
 
     /**

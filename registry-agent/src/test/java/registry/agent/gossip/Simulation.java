@@ -668,8 +668,13 @@ final class Simulation {
             return;
         }
         // During packet loss, TCP retransmissions delay a refutation. Allow for that delay only if
-        // the observer has recently resumed from a pause and is still processing outdated reports.
-        boolean isCatchingUp = loss > 0 && now - observer.resumed < MAX_TCP_TIMEOUT_MILLIS;
+        // the observer is a client agent that has recently resumed from a pause. Such an agent is
+        // still processing outdated reports.
+        boolean isCatchingUp =
+                loss > 0
+                        && !observer.machine.isServer
+                        && observer.resumed > observer.joined
+                        && now - observer.resumed < MAX_TCP_TIMEOUT_MILLIS;
         long refutationDelay = isCatchingUp ? MAX_TCP_TIMEOUT_MILLIS : REFUTATION_DELAY_MILLIS;
         if (now - Math.max(subject.resumed, healedAt) < refutationDelay) {
             // The node that was marked as failed has just resumed, or the network has just healed.
