@@ -78,9 +78,12 @@ final class AclReplicationIT {
             await().atMost(TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> send(secondary, APP, "PUT", "/v1/kv/a", "x").status() == 200);
-            assertThat(cli(secondary, "acl", "replication"))
-                    .containsPattern(
-                            "Replicating from dc1. The last successful sync was \\d\\d? s ago");
+            // The replicator records the successful sync after it has applied the token.
+            String synced = "Replicating from dc1. The last successful sync was \\d\\d? s ago";
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(cli(secondary, "acl", "replication"))
+                                    .containsPattern(synced));
             Response written =
                     send(secondary, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);

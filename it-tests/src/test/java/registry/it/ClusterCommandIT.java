@@ -162,6 +162,8 @@ final class ClusterCommandIT {
             assertThat(cluster.send("stop c1").path("error").asText())
                     .contains("expected \"reset\"");
             signal("KILL", cluster.pid("c1"));
+            // The start command waits only one second for a killed agent to exit.
+            await().atMost(TIMEOUT).until(() -> ProcessHandle.of(cluster.pid("c1")).isEmpty());
             assertThat(cluster.send("start c1").has("error")).isFalse();
             assertThat(client.get("/v1/kv/lock", TIMEOUT).status()).isEqualTo(200);
 

@@ -83,9 +83,11 @@ final class ConfigurationIT {
                                         "grpc_tls", -1))
                         .arguments("-config-file", second.toString());
         try (AgentProcess agent = setup.start()) {
-            assertThat(agent.log())
-                    .containsOnlyOnce("HTTPS has no certificate")
-                    .containsOnlyOnce("connect has no effect");
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(agent.log())
+                                    .containsOnlyOnce("HTTPS has no certificate")
+                                    .containsOnlyOnce("connect has no effect"));
 
             Path next = Files.createFile(directory.resolve("next"));
             Files.setPosixFilePermissions(next, PosixFilePermissions.fromString("rw-rw-r--"));

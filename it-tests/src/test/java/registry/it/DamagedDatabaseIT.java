@@ -180,7 +180,10 @@ final class DamagedDatabaseIT {
             if (damage != Damage.MANIFEST_CUT) {
                 // A truncated manifest may still be usable, so the agent does not always repair the
                 // database in that case.
-                assertThat(victim.agent().log()).contains("replaced damaged database");
+                await().atMost(TIMEOUT)
+                        .untilAsserted(() ->
+                                assertThat(victim.agent().log())
+                                        .contains("replaced damaged database"));
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }
         }

@@ -170,6 +170,7 @@ final class DatacentersIT {
             one.spawn();
             two.spawn();
             one.awaitReady();
+            two.awaitReady();
             await().atMost(TIMEOUT)
                     .until(() ->
                             get(one, "/v1/catalog/nodes?dc=dc2")

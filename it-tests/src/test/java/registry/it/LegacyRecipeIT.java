@@ -137,8 +137,12 @@ final class LegacyRecipeIT {
                         "consul watch -type=service -service=web-frontend /usr/local/bin/update_haproxy.sh");
         await().atMost(60, SECONDS)
                 .untilAsserted(() -> assertThat(reloads()).as(log("watch")).isPositive());
-        assertThat(sandbox.sh("cat /etc/haproxy/haproxy_backend.cfg").out())
-                .isEqualTo("backend web-cluster\n    server 10.77.0.10 10.77.0.10:80 check\n");
+        // The handler rewrites the file in several steps when the check's first result arrives.
+        String backend = "backend web-cluster\n    server 10.77.0.10 10.77.0.10:80 check\n";
+        await().atMost(60, SECONDS)
+                .untilAsserted(() ->
+                        assertThat(sandbox.sh("cat /etc/haproxy/haproxy_backend.cfg").out())
+                                .isEqualTo(backend));
         await().atMost(60, SECONDS)
                 .untilAsserted(() -> assertThat(checkStatus()).isEqualTo("passing"));
 

@@ -78,9 +78,13 @@ final class LifecycleIT {
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
         // Each of these threads must exist only once. The agent starts another pair for each
-        // remote datacenter that it connects to.
-        assertThat(ProcessStats.threadNames(agent.pid()))
-                .containsOnlyOnce("transport-timer", "rpc-timer");
+        // remote datacenter that it connects to. Reading the names fails if any thread exits
+        // during the read.
+        await().atMost(TIMEOUT)
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .untilAsserted(() ->
+                        assertThat(ProcessStats.threadNames(agent.pid()))
+                                .containsOnlyOnce("transport-timer", "rpc-timer"));
         assertThat(ProcessStats.listeningPorts(agent.pid()))
                 .as("HTTP, DNS, gossip, server")
                 .hasSize(4);
@@ -173,7 +177,13 @@ final class LifecycleIT {
                     .until(() ->
                             Files.readString(status)
                                     .matches("(?s).*Sig(Ign|Cgt):\\s+\\w+[13579bdf]\n.*"));
-            while (!agent.isReady()) {
+            // SIGUSR1 is ignored until the agent installs its handler, which sets bit 0x200 of
+            // SigCgt. Send at least one signal after that, even if the agent is already ready.
+            boolean catchesUsr1 = false;
+            while (!catchesUsr1 || !agent.isReady()) {
+                catchesUsr1 =
+                        Files.readString(status)
+                                .matches("(?s).*SigCgt:\\s+\\w+[2367abef]\\w\\w\n.*");
                 agent.signal("HUP");
                 agent.signal("USR1");
             }

@@ -192,7 +192,7 @@ final class LockIT {
         await().atMost(TIMEOUT).until(() -> Files.exists(trace()));
         assertThat(awaitExit(lock("-try=1s", "li/try", "true"))).isEqualTo(1);
         assertThat(output()).contains("Shutdown triggered or timeout during lock acquisition");
-        assertThat(awaitExit(lock("-n=2", "-try=1s", "li/try", "true"))).isEqualTo(1);
+        assertThat(awaitExit(lock("-n=2", "-try=30s", "li/try", "true"))).isEqualTo(1);
         assertThat(output()).contains("Existing key does not match semaphore use");
         holder.destroy();
         awaitExit(holder);

@@ -64,8 +64,8 @@ final class MakeRunIT {
                 .hasSizeGreaterThanOrEqualTo(6);
         try (var load = new SteadyLoad(frontendPort, REQUESTS_PER_SECOND)) {
             await().atMost(60, SECONDS).until(() -> load.hasSeen("Hello from backend 2\n", 0));
-            long killed = System.nanoTime();
             ProcessHandle.of(pid("backend-2")).orElseThrow().destroyForcibly();
+            long killed = System.nanoTime();
             await().atMost(60, SECONDS)
                     .until(() -> Files.readString(output).contains("backend-2 has exited"));
             await().pollDelay(1, SECONDS).until(() -> true);

@@ -121,11 +121,14 @@ final class PowerLossIT {
                 disk.cutPower(agent);
                 load.stop();
                 agent.restart();
-                assertThat(load.missing())
-                        .as(
-                                "acknowledged writes missing after power loss %d, seed %d\n%s",
-                                cut, seed, agent.logTail())
-                        .isEmpty();
+                String description =
+                        "acknowledged writes missing after power loss %d, seed %d\n%s"
+                                .formatted(cut, seed, agent.logTail());
+                // An agent acknowledges a service registration even if there is no leader yet.
+                // Such a service reaches the catalog through anti-entropy after the restart.
+                await().pollDelay(0, MILLISECONDS)
+                        .atMost(30, SECONDS)
+                        .untilAsserted(() -> assertThat(load.missing()).as(description).isEmpty());
                 assertThat(agent.log())
                         .as("agent log after power loss %d, seed %d", cut, seed)
                         .doesNotContain("not readable");

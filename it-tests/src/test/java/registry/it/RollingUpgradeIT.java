@@ -199,11 +199,13 @@ final class RollingUpgradeIT {
             awaitMembers(client, 4);
             String keys = client.client().get("/v1/kv/upgrade/?keys", REQUEST_TIMEOUT).text();
             assertThat(written).allMatch(number -> keys.contains("\"upgrade/" + number + "\""));
-            assertThat(
-                            client.client()
-                                    .get("/v1/health/service/web?passing", REQUEST_TIMEOUT)
-                                    .text())
-                    .contains("\"Node\":\"c1\"");
+            // After a slow restart, the leader may briefly mark the client as failed.
+            String passing = "/v1/health/service/web?passing";
+            await().pollDelay(Duration.ZERO)
+                    .atMost(TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(client.client().get(passing, REQUEST_TIMEOUT).text())
+                                    .contains("\"Node\":\"c1\""));
         }
     }
 

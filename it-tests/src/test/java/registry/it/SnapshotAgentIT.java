@@ -59,7 +59,12 @@ final class SnapshotAgentIT {
                                     .get("/v1/agent/metrics", TIMEOUT)
                                     .text()
                                     .contains("snapshot_agent.last_success"));
-            assertThat(savedSnapshots()).hasSizeBetween(1, 3);
+            // Old snapshots are deleted after the new one appears, and the kill may have left an
+            // extra one behind.
+            Awaitility.await()
+                    .pollDelay(Duration.ZERO)
+                    .atMost(TIMEOUT)
+                    .untilAsserted(() -> assertThat(savedSnapshots()).hasSizeBetween(1, 3));
         }
         assertThat(
                         Launcher.run(

@@ -209,6 +209,12 @@ final class UiAclIT {
         browser.fill("[name=service]", "web");
         browser.fill("[name=datacenters]", "dc1");
         browser.click("button", "Create token");
+        // Disable the timer that removes "Copied" after two seconds, until the next page load.
+        browser.value(
+                """
+                const realSetTimeout = setTimeout;
+                window.setTimeout = (task, delay) => delay > 1000 ? 0 : realSetTimeout(task, delay);
+                """);
         browser.click(".secret button", "Copy");
         browser.awaitText(".secret button", "Copied");
         String accessorId = browser.texts(".copyable code").getLast();

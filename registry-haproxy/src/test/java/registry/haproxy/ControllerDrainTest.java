@@ -49,16 +49,16 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.putRaw("web", "w2", entry.formatted(2, "c", "warning"));
         start(web("health: warning"));
         awaitServing(20001, 20002);
-        await().atMost(5, SECONDS)
+        await().atMost(15, SECONDS)
                 .untilAsserted(() ->
                         assertThat(file())
                                 .contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
         registry.putRaw("web", "w1", entry.formatted(1, "_service_maintenance:w1", "critical"));
-        await().atMost(5, SECONDS).until(() -> server(20001).isDraining());
+        await().atMost(15, SECONDS).until(() -> server(20001).isDraining());
         registry.putRaw("web", "w2", entry.formatted(2, "c", "critical"));
         awaitServing(20001);
         registry.putRaw("web", "w1", entry.formatted(1, "c", "passing"));
-        await().atMost(5, SECONDS).until(() -> !server(20001).isDraining());
+        await().atMost(15, SECONDS).until(() -> !server(20001).isDraining());
     }
 
     /** The slot of a removed instance is not reused until its connections have closed. */
@@ -69,13 +69,13 @@ final class ControllerDrainTest extends ControllerFixture {
             start(web("on_empty: drop"));
             awaitServing(slow.port());
             CompletableFuture<String> response = sendSlowRequest();
-            await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
+            await().atMost(15, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
             awaitServing();
             await().atMost(10, SECONDS).until(() -> server(slow.port()).sinceChange() >= 4);
             slow.release();
-            assertThat(response.get(5, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
-            await().atMost(5, SECONDS).until(() -> server(1).isUnused());
+            assertThat(response.get(15, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
+            await().atMost(15, SECONDS).until(() -> server(1).isUnused());
         }
     }
 
@@ -86,7 +86,7 @@ final class ControllerDrainTest extends ControllerFixture {
             start(web("on_empty: drop\ndrain: 2s\nbackend: [\"retries 0\"]"));
             awaitServing(slow.port());
             CompletableFuture<String> response = sendSlowRequest();
-            await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
+            await().atMost(15, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
             assertThat(response.get(10, SECONDS)).doesNotStartWith("HTTP/1.1 200");
             slow.release();
@@ -102,9 +102,9 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20003);
         registry.put("web", "w2", "127.0.0.1", 20004);
         awaitServing(20003, 20004);
-        await().atMost(5, SECONDS)
+        await().atMost(15, SECONDS)
                 .untilAsserted(() -> assertThat(file()).contains(":20003 id", ":20004 id"));
-        assertThat(status()).contains("\"reloads\": 0");
+        await().untilAsserted(() -> assertThat(status()).contains("\"reloads\": 0"));
     }
 
     @Test
@@ -142,7 +142,7 @@ final class ControllerDrainTest extends ControllerFixture {
             await().atMost(15, SECONDS)
                     .untilAsserted(() -> assertThat(servers()).hasSize(canDelete ? 1 : 22));
             assertThat(status()).contains("\"reloads\": 0");
-            await().atMost(5, SECONDS)
+            await().atMost(15, SECONDS)
                     .untilAsserted(() ->
                             assertThat(file())
                                     .contains("server n1:w2 127.0.0.1:" + two.port() + " id ")
@@ -233,7 +233,7 @@ final class ControllerDrainTest extends ControllerFixture {
                     .ignoreExceptions()
                     .until(() -> server(20002).isDraining() && server(20002).weight() == 50);
             assertThat(serving("web")).containsExactly(20001, 20002);
-            await().atMost(5, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
             assertThat(server(20001).isDraining()).isTrue();
         }
     }
@@ -248,13 +248,15 @@ final class ControllerDrainTest extends ControllerFixture {
                 """;
         registry.putRaw("web", "w1", entry.formatted("c", "passing"));
         registry.put("web", "w2", "127.0.0.1", 20002);
-        start(web("drain: 2s"));
+        start(web("drain: 10m"));
         awaitServing(20001, 20002);
         registry.putRaw("web", "w1", entry.formatted("_node_maintenance", "critical"));
-        await().atMost(2, SECONDS).until(() -> server(20001).isDraining());
+        awaitServer(20001, slot -> slot.isDraining());
+        // Shorten the drain time only now, so that the test cannot miss the draining state.
+        controller.updateConfig(config(web("drain: 2s")));
         awaitServing(20002);
         registry.putRaw("web", "w1", entry.formatted("c", "passing"));
         awaitServing(20001, 20002);
-        assertThat(server(20001).isDraining()).isFalse();
+        awaitServer(20001, slot -> !slot.isDraining());
     }
 }

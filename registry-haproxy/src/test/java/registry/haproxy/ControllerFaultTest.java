@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static registry.haproxy.RealHaproxy.SOCKET_TIMEOUT;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -13,7 +14,6 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
@@ -71,10 +71,10 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.putRaw("web", "w2", entry.formatted(2, one.port(), 1, "passing"));
             start(web(""));
             awaitServing(one.port());
-            await().atMost(5, SECONDS).until(() -> httpGet(frontend, "x", "/").endsWith("one"));
+            await().atMost(15, SECONDS).until(() -> httpGet(frontend, "x", "/").endsWith("one"));
             registry.putRaw("web", "w1", entry.formatted(1, one.port(), 0, "passing"));
             registry.putRaw("web", "w3", entry.formatted(3, one.port(), 1, "critical"));
-            await().atMost(5, SECONDS).until(() -> status().contains("n1/w3"));
+            await().atMost(15, SECONDS).until(() -> status().contains("n1/w3"));
             assertThat(httpGet(frontend, "x", "/")).endsWith("one");
         }
     }
@@ -104,7 +104,7 @@ final class ControllerFaultTest extends ControllerFixture {
 
     private int state(String backend, int port) throws IOException {
         try (RuntimeApi.Session session =
-                new UnixRuntimeApi(directory.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+                new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
             return Slot.parse(session.send("show servers state " + backend)).get(backend).stream()
                     .filter(slot -> slot.endpoint().port() == port)
                     .mapToInt(Slot::operational)
@@ -164,7 +164,7 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "later", "127.0.0.1", 20011);
         awaitServing(20001, 20008, 20011, 20012, 20013, 20014);
         assertThat(RealHaproxy.isListening(injectedPort)).isFalse();
-        await().atMost(5, SECONDS)
+        await().atMost(15, SECONDS)
                 .untilAsserted(() ->
                         assertThat(status())
                                 .contains(
@@ -193,11 +193,11 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.put("web", "w3", "127.0.0.1", two.port());
             registry.remove("web", "w1");
             awaitServing(one.port(), two.port());
-            await().atMost(5, SECONDS)
+            await().atMost(15, SECONDS)
                     .untilAsserted(() ->
                             assertThat(file())
                                     .contains(":" + two.port() + " id")
-                                    .doesNotContain("20001"));
+                                    .doesNotContain(":20001"));
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
             RealHaproxy.kill(before.pid());
@@ -225,21 +225,22 @@ final class ControllerFaultTest extends ControllerFixture {
             awaitServing(20001);
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
-            await().atMost(5, SECONDS)
+            await().atMost(15, SECONDS)
                     .untilAsserted(() -> assertThat(file()).contains(":20002 id"));
         } finally {
             first.destroy();
             first.waitFor();
         }
         registry.remove("web", "w1");
-        await().atMost(5, SECONDS).untilAsserted(() -> assertThat(file()).doesNotContain("20001"));
+        await().atMost(15, SECONDS)
+                .untilAsserted(() -> assertThat(file()).doesNotContain(":20001"));
         Process second = startHaproxy();
         try {
-            await().atMost(5, SECONDS).until(() -> !serving("web").contains(-1));
+            await().atMost(15, SECONDS).until(() -> !serving("web").contains(-1));
             assertThat(serving("web")).containsExactly(20002);
+            long before = loadedVersion();
             controller.updateConfig(
                     config(web("backend: [\"http-response set-header X-Other 1\"]")));
-            long before = loadedVersion();
             await().atMost(10, SECONDS)
                     .until(() -> loadedVersion() > 0 && loadedVersion() != before);
         } finally {
@@ -268,7 +269,7 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001);
         long before = loadedVersion();
         controller.updateConfig(config(web("backend: [\"unheard-of keyword\"]")));
-        await().atMost(5, SECONDS).until(() -> status().contains("unknown keyword"));
+        await().atMost(15, SECONDS).until(() -> status().contains("unknown keyword"));
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
         assertThat(loadedVersion()).isEqualTo(before);
@@ -335,7 +336,7 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        await().atMost(5, SECONDS).until(() -> masterPid() > 0);
+        await().atMost(15, SECONDS).until(() -> masterPid() > 0);
         Files.delete(directory.resolve("ha.sock"));
         registry.put("web", "w2", "127.0.0.1", 20002);
         await().atMost(10, SECONDS)
@@ -345,7 +346,7 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     private String throughMaster(String command) throws IOException {
-        return new UnixRuntimeApi(directory.resolve("master.sock"), Duration.ofSeconds(2))
+        return new UnixRuntimeApi(directory.resolve("master.sock"), SOCKET_TIMEOUT)
                 .sendOnce(command);
     }
 
@@ -358,7 +359,7 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        await().atMost(5, SECONDS).until(() -> masterPid() > 0);
+        await().atMost(15, SECONDS).until(() -> masterPid() > 0);
         long pid = masterPid();
         controller.detach();
         registry.put("web", "w2", "127.0.0.1", 20002);
@@ -410,8 +411,10 @@ final class ControllerFaultTest extends ControllerFixture {
             awaitServing(20001, 20002);
             Files.delete(disk.resolve("filler"));
             await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
-            assertThat(Files.readString(disk.resolve("haproxy.cfg"))).contains(":20002 id");
-            assertThat(Files.readString(disk.resolve("data/last-good.json"))).contains("20002");
+            await().untilAsserted(() -> {
+                assertThat(Files.readString(disk.resolve("haproxy.cfg"))).contains(":20002 id");
+                assertThat(Files.readString(disk.resolve("data/last-good.json"))).contains("20002");
+            });
         } finally {
             controller.close();
             succeeds("umount", "-l", disk.toString());

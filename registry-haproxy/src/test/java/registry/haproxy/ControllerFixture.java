@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.haproxy.RealHaproxy.SOCKET_TIMEOUT;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -127,7 +129,7 @@ abstract class ControllerFixture {
     Set<Integer> serving(String backend) {
         Set<Integer> ports = new TreeSet<>();
         try (RuntimeApi.Session session =
-                new UnixRuntimeApi(directory.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+                new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
             for (Slot slot :
                     Slot.parse(session.send("show servers state"))
                             .getOrDefault(backend, List.of())) {
@@ -229,7 +231,7 @@ abstract class ControllerFixture {
 
     long loadedVersion() {
         try (RuntimeApi.Session session =
-                new UnixRuntimeApi(directory.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+                new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
             return Reconciler.readLoadedVersion(session);
         } catch (IOException e) {
             return -1;
@@ -238,8 +240,7 @@ abstract class ControllerFixture {
 
     MasterCli master() {
         return new MasterCli(
-                new UnixRuntimeApi(directory.resolve("master.sock"), Duration.ofSeconds(2))
-                        ::sendOnce);
+                new UnixRuntimeApi(directory.resolve("master.sock"), SOCKET_TIMEOUT)::sendOnce);
     }
 
     /** Waits for the master to respond, and returns its process list. */
@@ -270,6 +271,23 @@ abstract class ControllerFixture {
                     }
                 },
                 task -> Thread.ofVirtual().start(task));
+    }
+
+    /**
+     * Sends a slow request and waits until the backend has received it. Sends the request again if
+     * HAProxy rejects it, which happens if a short health check timeout has marked the backend as
+     * down for a moment.
+     */
+    CompletableFuture<String> sendSlowRequestTo(BackendServer backend) {
+        var response = new AtomicReference<>(sendSlowRequest());
+        await().atMost(15, SECONDS)
+                .until(() -> {
+                    if (backend.requests() == 0 && response.get().isDone()) {
+                        response.set(sendSlowRequest());
+                    }
+                    return backend.requests() == 1;
+                });
+        return response.get();
     }
 
     static String httpGet(int port, String host, String path) throws IOException {

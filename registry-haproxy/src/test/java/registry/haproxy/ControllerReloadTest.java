@@ -6,12 +6,11 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.FutureTask;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.HaproxyVersion;
@@ -107,19 +106,20 @@ final class ControllerReloadTest extends ControllerFixture {
 
     @Test
     void abortsRequestToFrozenServerInOldWorker() throws Exception {
-        try (var frozen = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
+        try (var frozen = new BackendServer("frozen");
                 var one = new BackendServer("one")) {
-            registry.put("web", "w1", "127.0.0.1", frozen.getLocalPort());
-            start(web("").replace("/health", "/health, timeout: 1s, fall: 2"));
-            awaitServing(frozen.getLocalPort());
-            var response = new FutureTask<>(() -> httpGet(frontend, "x", "/"));
-            Thread.startVirtualThread(response);
-            frozen.accept();
+            registry.put("web", "w1", "127.0.0.1", frozen.port());
+            start(web("").replace("/health", "/health, timeout: 1s, fall: 1"));
+            awaitServing(frozen.port());
+            CompletableFuture<String> response = sendSlowRequestTo(frozen);
+            frozen.stallChecks();
+            // The second instance must respond to the retried request immediately.
+            one.release();
             registry.put("web", "w2", "127.0.0.1", one.port());
             awaitSavedState(one.port(), Slot::isUp);
             reload();
-            awaitServer(frozen.getLocalPort(), Slot::hasTimedOut);
-            registry.putWithCheck("web", "w1", frozen.getLocalPort(), "c", "critical");
+            awaitServer(frozen.port(), Slot::hasTimedOut);
+            registry.putWithCheck("web", "w1", frozen.port(), "c", "critical");
             // HAProxy 3 does not retry an aborted request.
             boolean retries =
                     HaproxyVersion.ofBinary(RealHaproxy.binary())

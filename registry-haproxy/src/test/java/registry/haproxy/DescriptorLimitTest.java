@@ -32,6 +32,9 @@ final class DescriptorLimitTest extends ControllerFixture {
         start(ConfigReader.parse(directory.resolve("input.yaml"), text));
 
         await().atMost(60, SECONDS).until(() -> loadedVersion() > 0);
-        assertThat(file()).contains("server srv200 ").doesNotContain("server srv201 ");
+        // If the registry responds late, HAProxy starts with fewer slots and is then reloaded.
+        await().atMost(60, SECONDS)
+                .untilAsserted(() -> assertThat(file()).contains("server srv200 "));
+        assertThat(file()).doesNotContain("server srv201 ");
     }
 }

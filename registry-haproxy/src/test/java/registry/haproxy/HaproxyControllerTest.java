@@ -29,11 +29,11 @@ final class HaproxyControllerTest extends ControllerFixture {
         awaitServing(20001, 20002, 20003);
         registry.remove("web", "w1");
         awaitServing(20002, 20003);
-        await().atMost(5, SECONDS)
+        await().atMost(15, SECONDS)
                 .untilAsserted(() ->
                         assertThat(file())
                                 .contains(":20002 id", ":20003 id")
-                                .doesNotContain("20001"));
+                                .doesNotContain(":20001"));
     }
 
     @Test
@@ -52,10 +52,10 @@ final class HaproxyControllerTest extends ControllerFixture {
             start(routed("[shop.example.org]", "[/]", "[\"*.blog.example.org\"]", "[/]"));
             await().atMost(15, SECONDS)
                     .until(() -> httpGet("shop.example.org:80", "/x").endsWith("shop"));
-            await().atMost(5, SECONDS)
+            await().atMost(15, SECONDS)
                     .until(() -> httpGet("A.Blog.example.org", "/").endsWith("blog"));
             assertThat(httpGet("other.example.org", "/")).startsWith("HTTP/1.1 404");
-            await().atMost(5, SECONDS).until(() -> masterPid() > 0);
+            await().atMost(15, SECONDS).until(() -> masterPid() > 0);
             long before = loadedVersion();
             controller.updateConfig(
                     config(
@@ -64,25 +64,27 @@ final class HaproxyControllerTest extends ControllerFixture {
                                     "[/]",
                                     "[shop.example.org, \"*\"]",
                                     "[/blog]")));
-            await().atMost(5, SECONDS)
+            await().atMost(15, SECONDS)
                     .until(() -> httpGet("shop.example.org", "/blog").endsWith("blog"));
             assertThat(httpGet("shop.example.org", "/blog/x?y=1")).endsWith("blog");
             assertThat(httpGet("shop.example.org", "/blogs")).endsWith("shop");
-            assertThat(httpGet("a.blog.example.org", "/")).startsWith("HTTP/1.1 404");
+            // The controller deletes the old route after it has added the new ones.
+            await().until(() -> httpGet("a.blog.example.org", "/").startsWith("HTTP/1.1 404"));
             assertThat(httpGet("a.blog.example.org", "/blog")).endsWith("blog");
             controller.updateConfig(
                     config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
-            await().atMost(5, SECONDS).until(() -> httpGet("x", "/blog").endsWith("shop"));
+            await().atMost(15, SECONDS).until(() -> httpGet("x", "/blog").endsWith("shop"));
             assertThat(loadedVersion()).isEqualTo(before);
             Path routes = directory.resolve("data/routes-entrance.map");
-            await().atMost(5, SECONDS)
+            await().atMost(15, SECONDS)
                     .until(() ->
                             Files.readString(routes)
                                     .equals("*/blog/ shop\nnever.example.org/ blog\n"));
             // The controller must remove an entry that was added manually, so that HAProxy's map
             // matches the map file again.
             RealHaproxy.send(directory.resolve("ha.sock"), "add map " + routes + " evil/ blog");
-            await().atMost(5, SECONDS).until(() -> httpGet("evil", "/").startsWith("HTTP/1.1 404"));
+            await().atMost(15, SECONDS)
+                    .until(() -> httpGet("evil", "/").startsWith("HTTP/1.1 404"));
             assertThat(status()).contains("\"reloads\": 0");
         }
     }
@@ -108,16 +110,15 @@ final class HaproxyControllerTest extends ControllerFixture {
         start(web(""));
         awaitServing(20001);
         await().atMost(10, SECONDS)
-                .until(() ->
-                        getFromMetricsServer("/metrics")
-                                .contains("\nregistry_haproxy_in_sync 1\n"));
-        assertThat(getFromMetricsServer("/metrics"))
-                .startsWith("200 # HELP registry_haproxy_in_sync ")
-                .contains(
-                        "# TYPE registry_haproxy_reloads_total counter\n",
-                        "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
-                        "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
-                        "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n");
+                .untilAsserted(() ->
+                        assertThat(getFromMetricsServer("/metrics"))
+                                .startsWith("200 # HELP registry_haproxy_in_sync ")
+                                .contains(
+                                        "\nregistry_haproxy_in_sync 1\n",
+                                        "# TYPE registry_haproxy_reloads_total counter\n",
+                                        "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
+                                        "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
+                                        "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n"));
         assertThat(getFromMetricsServer("/health")).startsWith("404");
         registry.stop();
         await().atMost(10, SECONDS)
@@ -184,7 +185,7 @@ final class HaproxyControllerTest extends ControllerFixture {
             }
             assertThat(httpGet(sharedFrontend, "hidden.example.org", "/"))
                     .startsWith("HTTP/1.1 404");
-            assertThat(controller.report().hasNonNull("problem")).isFalse();
+            await().until(() -> !controller.report().hasNonNull("problem"));
             // A restarted controller publishes the same services even if the registry is down.
             registry.stop();
             controller.close();

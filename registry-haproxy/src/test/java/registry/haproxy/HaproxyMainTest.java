@@ -248,6 +248,11 @@ class HaproxyMainTest {
             Files.writeString(hosts, "");
             await().atMost(30, SECONDS)
                     .until(() -> Files.readString(log).contains("last_address=127.0.0.6"));
+            // The controller saves the address in its next full pass, and not when it stops.
+            Path cache = directory.resolve("data/last-good.json");
+            await().atMost(30, SECONDS)
+                    .ignoreExceptions()
+                    .until(() -> Files.readString(cache).contains("127.0.0.6"));
             process.destroy();
             assertThat(process.waitFor(20, SECONDS)).isTrue();
 

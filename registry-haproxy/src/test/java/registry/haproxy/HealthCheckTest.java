@@ -64,8 +64,7 @@ final class HealthCheckTest extends ControllerFixture {
                             web("drain: 10m")
                                     .replace("/health", "/health, timeout: 300ms, fall: 2")));
             awaitServer(busy.port(), slot -> slot.isUp());
-            CompletableFuture<String> response = sendSlowRequest();
-            await().atMost(15, SECONDS).until(() -> busy.requests() == 1);
+            CompletableFuture<String> response = sendSlowRequestTo(busy);
             busy.stallChecks();
             awaitServer(busy.port(), slot -> slot.hasTimedOut() && slot.sinceChange() >= 2);
             registry.putWithCheck("web", "w1", busy.port(), "c", "warning");

@@ -1,13 +1,15 @@
 package registry.haproxy;
 
 import java.io.IOException;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -15,7 +17,14 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 
 /** Helpers for tests that run a real HAProxy. */
 public final class RealHaproxy {
-    private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
+    /** The read timeout for the commands that tests send to HAProxy's sockets. */
+    static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(5);
+
+    /**
+     * A UDP socket for each port that {@link #freePort} has reserved. The sockets stay open, so
+     * that other test JVMs cannot allocate the same port number before HAProxy binds the TCP port.
+     */
+    private static final Map<Integer, DatagramSocket> RESERVATIONS = new ConcurrentHashMap<>();
 
     private RealHaproxy() {}
 
@@ -45,11 +54,13 @@ public final class RealHaproxy {
         var random = new SplittableRandom();
         while (true) {
             int port = random.nextInt(22_000, 32_000);
-            if (!ALLOCATED_PORTS.add(port)) {
+            if (RESERVATIONS.containsKey(port)) {
                 continue;
             }
-            try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-                return socket.getLocalPort();
+            try {
+                RESERVATIONS.put(port, new DatagramSocket(port, InetAddress.getLoopbackAddress()));
+                new ServerSocket(port, 1, InetAddress.getLoopbackAddress()).close();
+                return port;
             } catch (IOException e) {
                 // The port is in use. Try another.
             }
@@ -59,8 +70,7 @@ public final class RealHaproxy {
     /** Sends one command to a socket. Returns the reply, or empty if the request fails. */
     static Optional<String> send(Path socket, String command) {
         try {
-            return Optional.of(
-                    new UnixRuntimeApi(socket, java.time.Duration.ofSeconds(5)).sendOnce(command));
+            return Optional.of(new UnixRuntimeApi(socket, SOCKET_TIMEOUT).sendOnce(command));
         } catch (IOException e) {
             return Optional.empty();
         }

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
+import static registry.haproxy.RealHaproxy.SOCKET_TIMEOUT;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -40,6 +41,7 @@ import registry.haproxy.config.ControllerConfig.FrontendConfig;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.MasterCli;
+import registry.haproxy.runtime.UnixRuntimeApi;
 
 /**
  * Runs every example configuration from the HAProxy guides in a real HAProxy. Each run uses
@@ -103,7 +105,8 @@ final class RecipesTest {
                 controller.start();
                 await().atMost(120, SECONDS)
                         .untilAsserted(() -> assertAllInstancesUp(controller, config));
-                sendTraffic(targets(config), MasterCli.of(config.haproxy().masterSocket()));
+                var master = new UnixRuntimeApi(config.haproxy().masterSocket(), SOCKET_TIMEOUT);
+                sendTraffic(targets(config), new MasterCli(master::sendOnce));
             }
         } finally {
             for (BackendServer backend : backends) {

@@ -38,9 +38,11 @@ class PermissionChangeTest {
                         AclConfig.enabledWith(DefaultPolicy.DENY)
                                 .withInitialManagement("root")
                                 .withTrustedMembers(true));
+        // The leader creates the built-in read-only policy after the management token. Wait for
+        // that policy, because creating it advances the ACL index that blocking queries compare.
         await().ignoreExceptions()
                 .until(() ->
-                        test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
+                        test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         for (String service : List.of("one", "two", "shared")) {
             register(service, 1);
         }
@@ -162,7 +164,8 @@ class PermissionChangeTest {
         var leaks = new ArrayList<String>();
         long index = 1;
         try {
-            for (int i = 0; i < queryCount; i++) {
+            // Send additional queries if the thread that changes the permissions has been delayed.
+            for (int i = 0; i < queryCount || (epoch.get() <= 10 && changes.isAlive()); i++) {
                 int tokenIndex = random.nextInt(2);
                 String method = reads.get(random.nextInt(reads.size()));
                 boolean named =

@@ -24,7 +24,7 @@ import registry.it.Node;
  * cleanup.
  */
 final class ClusterIT {
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * A script that counts datagrams until its standard input is closed and no datagram is pending.

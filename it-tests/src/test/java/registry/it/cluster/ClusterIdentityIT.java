@@ -256,8 +256,10 @@ final class ClusterIdentityIT {
                                     && !webInstances(newServer).isEmpty());
             assertThat(Duration.ofNanos(System.nanoTime() - lastResponse))
                     .isGreaterThan(ADOPTION_DELAY);
-            assertThat(client.agent().log())
-                    .containsPattern("WARN.*previous cluster is unreachable");
+            eventually()
+                    .untilAsserted(() ->
+                            assertThat(client.agent().log())
+                                    .containsPattern("WARN.*previous cluster is unreachable"));
         }
     }
 

@@ -31,6 +31,7 @@ import registry.common.client.RegistryClient;
  */
 final class DurabilityWorkload extends Workload {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
+    private static final Duration VERIFICATION_READ_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration ERROR_BACKOFF = Duration.ofMillis(50);
     private static final Duration ANTI_ENTROPY_TIMEOUT = Duration.ofSeconds(60);
     private static final int SERVICES_PER_AGENT = 100;
@@ -163,7 +164,7 @@ final class DurabilityWorkload extends Workload {
     }
 
     private static JsonNode getJson(RegistryClient client, String path) throws Exception {
-        var response = client.get(path, REQUEST_TIMEOUT);
+        var response = client.get(path, VERIFICATION_READ_TIMEOUT);
         if (response.status() == 404) {
             return JSON.createArrayNode();
         }

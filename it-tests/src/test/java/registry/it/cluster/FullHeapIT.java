@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Random;
 import java.util.Set;
@@ -76,7 +77,9 @@ final class FullHeapIT {
                     .contains("the replicated state does not fit in the heap: set REGISTRY_HEAP=");
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             smallHeapServer.restart();
+            // A server that is still starting refuses the connection or responds without JSON.
             await().atMost(TIMEOUT)
+                    .ignoreExceptionsInstanceOf(IOException.class)
                     .untilAsserted(() -> {
                         for (Node server : cluster.servers()) {
                             String keys =

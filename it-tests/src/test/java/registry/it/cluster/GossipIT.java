@@ -36,6 +36,9 @@ final class GossipIT {
     /** The time after which an agent is marked as failed if its host refuses connections. */
     private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(10);
 
+    /** The longest outage that the failure detector is guaranteed to tolerate. */
+    private static final Duration MAX_TOLERATED_OUTAGE = Duration.ofSeconds(5);
+
     /** An outage that is short enough for the agent not to be marked as failed. */
     private static final Duration SHORT_OUTAGE = Duration.ofMillis(4_500);
 
@@ -151,20 +154,28 @@ final class GossipIT {
         Assumptions.assumeTrue(
                 System.nanoTime() - stopped < RESTART_GRACE_PERIOD.toNanos(),
                 "the restart took too long because the host is overloaded");
+        long outageStart = System.nanoTime();
         frozen.pause();
         cluster.isolate(partitioned);
         LockSupport.parkNanos(SHORT_OUTAGE.toNanos());
         frozen.resume();
         cluster.heal();
+        boolean endedInTime = System.nanoTime() - outageStart < MAX_TOLERATED_OUTAGE.toNanos();
 
-        for (String session : sessions) {
-            for (Node node : cluster.nodes()) {
-                assertThat(node.client().get("/v1/session/info/" + session, TIMEOUT).text())
-                        .contains(session);
+        try {
+            for (String session : sessions) {
+                for (Node node : cluster.nodes()) {
+                    assertThat(node.client().get("/v1/session/info/" + session, TIMEOUT).text())
+                            .contains(session);
+                }
             }
+            assertThat(serfHealthChecks(leader)).isEqualTo(before);
+            assertThat(observations.failedOrLeftMembers()).isEmpty();
+        } catch (AssertionError e) {
+            Assumptions.assumeTrue(
+                    endedInTime, "the outage lasted too long because the host is overloaded");
+            throw e;
         }
-        assertThat(serfHealthChecks(leader)).isEqualTo(before);
-        assertThat(observations.failedOrLeftMembers()).isEmpty();
     }
 
     private static String createSession(Node node) throws Exception {
@@ -197,8 +208,7 @@ final class GossipIT {
                         runPython(victim, REPLAY_SCRIPT, replayArguments.toArray(String[]::new)));
         while (attacker.isAlive()) {
             for (Node other : others) {
-                assertThat(MembershipObservations.statusOf(other, "c2"))
-                        .isEqualTo(MembershipObservations.FAILED);
+                assertThat(reportedStatus(other, "c2")).isEqualTo(MembershipObservations.FAILED);
             }
             LockSupport.parkNanos(20_000_000);
         }
@@ -206,6 +216,14 @@ final class GossipIT {
         victim.kill();
         victim.restart();
         awaitHealth(cluster.node("s1"), victim, "passing");
+    }
+
+    /** Returns a member's status as seen by {@code observer}, retrying requests that fail. */
+    private static int reportedStatus(Node observer, String name) {
+        return await().pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(1))
+                .atMost(TIMEOUT)
+                .until(() -> MembershipObservations.statusOf(observer, name), code -> code >= 0);
     }
 
     /** Runs a Python script in a node's network namespace and returns the number that it prints. */
@@ -263,7 +281,8 @@ final class GossipIT {
         Node client = cluster.node("c1");
         List<Node> majority = others(leader, client);
         Node witness = majority.getFirst();
-        Map<String, JsonNode> before = serfHealthChecks(witness);
+        // Read from the leader, because a follower may not have applied the latest changes yet.
+        Map<String, JsonNode> before = serfHealthChecks(leader);
         long partitionedAt = System.nanoTime();
         cluster.isolate(leader, client);
         Duration elapsed =

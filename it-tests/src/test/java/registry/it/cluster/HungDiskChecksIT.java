@@ -93,8 +93,17 @@ final class HungDiskChecksIT {
     private static void transferLeadership(Node from, Node to) throws Exception {
         JsonNode self = JSON.readTree(to.client().get("/v1/agent/self", TIMEOUT).body());
         String id = self.at("/Config/NodeID").asText();
-        Launcher.Result result = from.cli("operator", "raft", "transfer-leader", "-id=" + id);
-        assertThat(result.exit()).as(result.all()).isZero();
+        // A transfer fails if the target does not respond within the election timeout. The target
+        // may also have become the leader through an election or an attempt that timed out.
+        await().pollDelay(Duration.ZERO)
+                .atMost(TIMEOUT)
+                .untilAsserted(() -> {
+                    Launcher.Result result =
+                            from.cli("operator", "raft", "transfer-leader", "-id=" + id);
+                    if (!result.all().contains("is already the leader")) {
+                        assertThat(result.exit()).as(result.all()).isZero();
+                    }
+                });
     }
 
     private static void registerPassingServices(Node node) throws Exception {

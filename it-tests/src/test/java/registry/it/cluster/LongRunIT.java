@@ -74,7 +74,8 @@ final class LongRunIT {
                                         || !registryHaproxy.isAlive())
                         .until(() -> usage.elapsed().compareTo(Soak.LENGTH) >= 0);
             } finally {
-                scheduler.shutdownNow();
+                // Wait for the requests in flight, which would fail if their target stopped first.
+                scheduler.close();
                 registryHaproxy.destroy();
                 registryHaproxy.onExit().get(20, TimeUnit.SECONDS);
                 backends.forEach(backend -> backend.stop(0));

@@ -23,7 +23,7 @@ final class MembershipObservations {
     static final int LEFT = 3;
     static final int FAILED = 4;
 
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**

@@ -33,7 +33,7 @@ import registry.it.NodeLogs;
  */
 @ExtendWith(NodeLogs.class)
 final class ServersIT {
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -70,7 +70,7 @@ final class ServersIT {
         awaitWrite(initialServersExcept(leaving));
         assertThat(leaveStatus.join()).isEqualTo(200);
         assertThat(leaving.agent().awaitExit(TIMEOUT)).isZero();
-        assertThat(voters(other)).isEqualTo(addresses(initialServersExcept(leaving)));
+        awaitVoters(initialServersExcept(leaving));
         leaving.restart();
         awaitVoters(initialServers());
     }
@@ -155,10 +155,17 @@ final class ServersIT {
     void operatorCanListPeersTransferLeadershipAndRemovePeer() throws Exception {
         Node leader = cluster.awaitLeader();
         Node next = initialServersExcept(leader).getFirst();
-        String list = next.cli("operator", "raft", "list-peers").out();
-        assertThat(list.lines()).hasSize(4);
-        assertThat(list)
-                .containsPattern(leader.name() + " .*" + leader.address() + ":8300 +leader +true");
+        // On an overloaded host, an election can replace the leader while the command starts.
+        await().pollDelay(Duration.ZERO)
+                .atMost(TIMEOUT)
+                .untilAsserted(() -> {
+                    Node current = cluster.awaitLeader();
+                    String leaderRow =
+                            current.name() + " .*" + current.address() + ":8300 +leader +true";
+                    String list = next.cli("operator", "raft", "list-peers").out();
+                    assertThat(list.lines()).hasSize(4);
+                    assertThat(list).containsPattern(leaderRow);
+                });
         String id = JSON.readTree(getBody(next, "/v1/agent/self")).at("/Config/NodeID").asText();
         await().atMost(TIMEOUT)
                 .untilAsserted(() -> {

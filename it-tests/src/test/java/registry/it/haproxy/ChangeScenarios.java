@@ -222,17 +222,21 @@ record ChangeScenarios(HaproxyEnvironment site) {
      */
     EmptyServiceResult failAllInstances(int rate, Duration after) {
         int[] ports = Ports.free(2);
+        // After these services are removed, registry-haproxy reloads HAProxy when their drain time
+        // ends. A long drain time keeps that reload out of the reload count of a later scenario.
+        String sharedLines = "service: web\ncheck: {path: /}\ndrain: 10m\n";
         site.applyServices(
                 site.webService("")
                         + HaproxyEnvironment.serviceEntry(
-                                "dropping",
-                                ports[0],
-                                "service: web\non_empty: drop\ncheck: {path: /}")
+                                "dropping", ports[0], sharedLines + "on_empty: drop")
                         + HaproxyEnvironment.serviceEntry(
                                 "waiting",
                                 ports[1],
-                                "service: web\non_empty: {after: %dms}\ncheck: {path: /}"
-                                        .formatted(after.toMillis())));
+                                sharedLines + "on_empty: {after: " + after.toMillis() + "ms}"));
+        // If the registry responds slowly, HAProxy loads the new backends without any servers.
+        for (String backend : List.of("dropping", "waiting")) {
+            HaproxyEnvironment.await(() -> !site.haproxy().servingPorts(backend).isEmpty());
+        }
         List<Instance> all = site.instances();
         int reloads = site.reloadCount();
         try (var keep = new LoadGenerator(site.frontendPort(), rate);

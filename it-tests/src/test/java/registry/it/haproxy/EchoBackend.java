@@ -31,12 +31,13 @@ final class EchoBackend implements AutoCloseable {
     private final String name;
     private final ServerSocket listener = new ServerSocket();
     private final Set<Socket> connections = ConcurrentHashMap.newKeySet();
+    private final Thread acceptor;
 
     EchoBackend(String name, int port) throws IOException {
         this.name = name;
         listener.setReuseAddress(true);
         listener.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 1024);
-        Thread.startVirtualThread(this::accept);
+        acceptor = Thread.startVirtualThread(this::accept);
     }
 
     String name() {
@@ -137,6 +138,12 @@ final class EchoBackend implements AutoCloseable {
         listener.close();
         for (Socket socket : connections) {
             socket.close();
+        }
+        try {
+            // The port stays bound until the thread that is blocked in accept() has woken up.
+            acceptor.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 }

@@ -240,13 +240,25 @@ final class HaproxyEnvironment implements AutoCloseable {
      */
     void applyServices(String services) {
         writeServices(services);
-        String before = socket.configVersion();
+        String before = awaitConfigVersion();
         signal(registryHaproxy, "HUP");
         try {
-            await(() -> !socket.configVersion().equals(before) && isInSync());
+            await(() -> !awaitConfigVersion().equals(before) && isInSync());
         } catch (RuntimeException e) {
             throw new AssertionError("HAProxy did not load the new configuration\n" + logs(), e);
         }
+    }
+
+    /**
+     * Returns the configuration version of the current worker. Retries if the response is empty,
+     * because a background reload can close the connection.
+     */
+    private String awaitConfigVersion() {
+        return Awaitility.await()
+                .pollInSameThread()
+                .pollDelay(Duration.ZERO)
+                .atMost(TIMEOUT)
+                .until(socket::configVersion, version -> !version.isEmpty());
     }
 
     private Path registryHaproxyConfigFile() {

@@ -12,8 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -55,15 +55,15 @@ class CheckSchedulerTest {
 
     @Test
     void runNowDuringRunTriggersAnotherRun() {
-        var job = new AtomicReference<CheckScheduler.Job>();
-        job.set(
+        var job = new CompletableFuture<CheckScheduler.Job>();
+        job.complete(
                 scheduler.start(
                         Checks.script("a", MINUTE, "true"),
                         false,
                         servers,
                         result -> {
                             if (results.isEmpty()) {
-                                job.get().runNow();
+                                job.join().runNow();
                             }
                             results.add(result);
                         }));

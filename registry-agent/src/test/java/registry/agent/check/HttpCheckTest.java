@@ -1,6 +1,7 @@
 package registry.agent.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -418,7 +419,12 @@ class HttpCheckTest {
      * or an event stream.
      */
     @Test
-    void usesStatusWhenBodyNeverEnds() throws Exception {
+    void usesStatusWhenBodyNeverEnds() {
+        // Retry, because on a slow host the check can time out before the response starts.
+        await().atMost(Duration.ofSeconds(30)).untilAsserted(HttpCheckTest::checkEndlessBody);
+    }
+
+    private static void checkEndlessBody() throws Exception {
         try (var drip = new ServerSocket(0, 10, LOOPBACK)) {
             Thread.ofVirtual().start(() -> drip(drip));
             long startNanos = System.nanoTime();

@@ -76,11 +76,16 @@ class ScriptCheckTest {
                         + "; echo $$ >>"
                         + pids
                         + "; echo waiting; wait";
-        CheckResult result =
-                ScriptCheck.run(List.of("/bin/sh", "-c", script), Duration.ofSeconds(1), 4096);
+        List<String> command = List.of("/bin/sh", "-c", script);
+        var timedOut = CheckResult.critical("Timed out (1s) running check\n\nwaiting\n");
 
-        assertThat(result)
-                .isEqualTo(CheckResult.critical("Timed out (1s) running check\n\nwaiting\n"));
+        // Retry, because on a slow host the timeout can expire before the script reaches "wait".
+        await().atMost(20, SECONDS)
+                .untilAsserted(() -> {
+                    Files.deleteIfExists(pids);
+                    assertThat(ScriptCheck.run(command, Duration.ofSeconds(1), 4096))
+                            .isEqualTo(timedOut);
+                });
         assertThat(Files.readAllLines(pids)).hasSize(3);
         await().atMost(20, SECONDS)
                 .until(() -> Files.readAllLines(pids).stream().noneMatch(ScriptCheckTest::isAlive));

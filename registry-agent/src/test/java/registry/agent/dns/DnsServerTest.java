@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.net.BindException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -21,6 +22,7 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -50,13 +52,19 @@ class DnsServerTest {
         }
     }
 
-    /** Returns a port that was free for both UDP and TCP at the time of the call. */
+    /**
+     * Returns a port that is free for both UDP and TCP. The port is below the ephemeral range and
+     * above the ranges that other test classes use, so that a concurrent test cannot take it.
+     */
     private static int freePort() throws IOException {
-        try (var stream = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                var datagrams =
-                        new DatagramSocket(
-                                stream.getLocalPort(), InetAddress.getLoopbackAddress())) {
-            return datagrams.getLocalPort();
+        while (true) {
+            int port = ThreadLocalRandom.current().nextInt(32_000, 32_768);
+            try (var _ = new ServerSocket(port);
+                    var _ = new DatagramSocket(port)) {
+                return port;
+            } catch (BindException taken) {
+                // Try another port.
+            }
         }
     }
 
@@ -278,7 +286,8 @@ class DnsServerTest {
         int refusing = start("", catalog());
         int port =
                 start(
-                        ", \"recursors\": [\"127.0.0.1:%d\", \"127.0.0.1:%d\"]"
+                        (", \"recursors\": [\"127.0.0.1:%d\", \"127.0.0.1:%d\"],"
+                                        + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
                                 .formatted(refusing, other),
                         catalog().node("ext", "b.node.other", Map.of()));
         for (boolean tcp : new boolean[] {false, true}) {
@@ -316,13 +325,23 @@ class DnsServerTest {
                 return waiting.get() >= DnsServer.MAX_BLOCKED_QUERIES;
             });
         }
-        assertThat(answers(query(port, false, "b.node.other.", Type.A)))
-                .containsExactly("10.0.0.2");
+        // Retry, because the kernel drops the query if the flood still fills the receive buffer.
+        await().atMost(Duration.ofSeconds(30))
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(answers(query(port, false, "b.node.other.", Type.A)))
+                                .containsExactly("10.0.0.2"));
     }
 
     /** If dnsmasq and the agent forward to each other, one query must not turn into a flood. */
     @Test
-    void breaksForwardingLoopAfterOneQuery() throws Exception {
+    void breaksForwardingLoopAfterOneQuery() {
+        // Retry, because on a slow host the recursor timeout can expire before the query has been
+        // sent back to the agent, or before the second recursor has responded.
+        await().atMost(Duration.ofSeconds(60)).untilAsserted(this::assertForwardingLoopIsBroken);
+    }
+
+    private void assertForwardingLoopIsBroken() throws Exception {
         int good =
                 start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         try (var proxy = new DatagramSocket(0, InetAddress.getLoopbackAddress());

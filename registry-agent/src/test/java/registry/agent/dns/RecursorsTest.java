@@ -8,6 +8,7 @@ import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executors;
@@ -46,6 +47,24 @@ class RecursorsTest {
     }
 
     /**
+     * Waits until the fake recursor has read the queries in its receive buffer. The kernel drops
+     * further queries while that buffer is full.
+     */
+    private static void awaitReceiveBufferDrained(DatagramSocket recursor) throws IOException {
+        byte[] query = DnsQueryHandlerTest.query("good.example.", Type.A).toWire();
+        try (var probe = new DatagramSocket()) {
+            probe.connect(recursor.getLocalSocketAddress());
+            probe.setSoTimeout(100);
+            await().ignoreException(SocketTimeoutException.class)
+                    .until(() -> {
+                        probe.send(new DatagramPacket(query, query.length));
+                        probe.receive(new DatagramPacket(new byte[512], 512));
+                        return true;
+                    });
+        }
+    }
+
+    /**
      * One client floods the agent with queries that the recursor never answers. Queries from other
      * clients must still be resolved.
      */
@@ -70,6 +89,7 @@ class RecursorsTest {
                     });
                 }
                 await().until(() -> finished.get() >= QUESTIONS - 512);
+                awaitReceiveBufferDrained(socket);
                 Message good = DnsQueryHandlerTest.query("good.example.", Type.A);
                 assertThat(recursors.resolve(good, false, OTHER_CLIENT)).isNotNull();
             }

@@ -3,6 +3,7 @@ package registry.agent.gossip;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.awaitAll;
+import static registry.agent.gossip.TestNode.awaitPortReleased;
 import static registry.agent.gossip.TestNode.awaitStatus;
 import static registry.agent.gossip.TestNode.freePort;
 import static registry.agent.gossip.TestNode.kill;
@@ -13,6 +14,7 @@ import static registry.agent.gossip.TestNode.statusOf;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -36,8 +38,12 @@ class DepartedMembersTest {
                 var n2 = start(node("n2", freePort(), first).withReconnectTimeout(ONE_SECOND));
                 var n3 = start(node("n3", freePort(), first))) {
             awaitAll(List.of(n1, n2, n3), 3);
+            // Use a listener, because polling could miss the one second before n3 is reaped.
+            var seen = new CopyOnWriteArrayList<Integer>();
+            n1.onChange(() -> seen.add(statusOf(n1, "n3")));
             kill(n3);
-            awaitStatus(n1, "n3", Member.FAILED);
+            await().atMost(Duration.ofSeconds(20))
+                    .untilAsserted(() -> assertThat(seen).contains(Member.FAILED));
             awaitAll(List.of(n1, n2), 2);
         }
     }
@@ -101,6 +107,8 @@ class DepartedMembersTest {
                 assertThat(two).content().contains("127.0.0.1:" + first);
             });
         }
+        awaitPortReleased(first);
+        awaitPortReleased(second);
         try (var n1 = start(node("n1", first).withMemberFile(one));
                 var n2 = start(node("n2", second).withMemberFile(two))) {
             awaitAll(List.of(n1, n2), 2);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.awaitAll;
+import static registry.agent.gossip.TestNode.awaitPortReleased;
 import static registry.agent.gossip.TestNode.awaitStatus;
 import static registry.agent.gossip.TestNode.freePort;
 import static registry.agent.gossip.TestNode.node;
@@ -93,6 +94,7 @@ class EncryptedMembershipTest {
         TestNode newcomer = node("n2", freePort(), first);
         try (var n1 = start(node("n1", first).with(keyring(KEY_ONE)))) {
             start(newcomer.with(keyring(KEY_TWO, file))).close();
+            awaitPortReleased(newcomer.port());
 
             Keyring corrected = keyring(KEY_ONE, file);
             try (var n2 = start(newcomer.with(corrected))) {

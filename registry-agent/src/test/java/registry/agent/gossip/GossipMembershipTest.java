@@ -160,6 +160,7 @@ class GossipMembershipTest {
                         .untilAsserted(() -> {
                             assertThat(n1.table().findByProcess(before)).isEmpty();
                             assertThat(statusOf(restarted, "n1")).isEqualTo(Member.ALIVE);
+                            assertThat(seen).isNotEmpty();
                         });
                 assertThat(seen).containsOnly(Member.ALIVE);
             }
@@ -174,11 +175,20 @@ class GossipMembershipTest {
         try (var n1 = start(node("n1", first));
                 var n2 = start(node("n2", second, first))) {
             awaitAll(List.of(n1, n2), 2);
-            assertThatThrownBy(() -> start(node(name, freePort(), first).withId(id)))
-                    .isInstanceOf(IOException.class)
-                    .hasMessageContaining(
-                            "node name or node ID is already in use by live member \"n2\" (node ID id-n2) at 127.0.0.1:"
-                                    + second);
+            String conflict =
+                    "node name or node ID is already in use by live member \"n2\" (node ID id-n2) at 127.0.0.1:"
+                            + second;
+            // Retry, because startup waits only one second for the member list. On a slow host,
+            // startup can complete before the node learns of the conflict.
+            await().atMost(60, TimeUnit.SECONDS)
+                    .untilAsserted(() -> {
+                        TestNode duplicate = node(name, freePort(), first).withId(id);
+                        try (var membership = TestNode.prepare(duplicate)) {
+                            assertThatThrownBy(membership::open)
+                                    .isInstanceOf(IOException.class)
+                                    .hasMessageContaining(conflict);
+                        }
+                    });
             assertThat(statusOf(n1, "n2")).isEqualTo(Member.ALIVE);
             assertThat(n1.members()).hasSize(2);
         }

@@ -12,6 +12,7 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -73,9 +74,13 @@ class GossipTcpTest {
                 attackers.add(attacker);
                 sendConnectionHeader(
                         attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
-                new DataOutputStream(attacker.getOutputStream()).writeInt(1 << 20);
             }
             await().until(() -> tcp(watcher).getOpenConnections() == 500);
+            // Announce the lengths only now, because doing so starts timeouts that close the
+            // connections.
+            for (Socket attacker : attackers) {
+                new DataOutputStream(attacker.getOutputStream()).writeInt(1 << 20);
+            }
             member.send(new IpAddress(address), new byte[1]);
             await().until(received::isDone);
             assertThat(usedMemory() - before).isLessThan(250 << 20);
@@ -97,8 +102,13 @@ class GossipTcpTest {
                     sendConnectionHeader(slow, new IpAddress("10.9.0.1", 8301));
                     var out = new DataOutputStream(slow.getOutputStream());
                     out.writeInt(length);
-                    out.write(new byte[length - 1]);
-                    assertThat(slow.getInputStream().readAllBytes()).hasSizeLessThan(100);
+                    try {
+                        out.write(new byte[length - 1]);
+                        assertThat(slow.getInputStream().readAllBytes()).hasSizeLessThan(100);
+                    } catch (SocketException reset) {
+                        // The node closed the connection before it had read all the bytes, which
+                        // causes a TCP reset instead of an end of stream.
+                    }
                 }
             }
         }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.LOOPBACK;
 import static registry.agent.gossip.TestNode.awaitAll;
+import static registry.agent.gossip.TestNode.awaitPortReleased;
 import static registry.agent.gossip.TestNode.awaitStatus;
 import static registry.agent.gossip.TestNode.config;
 import static registry.agent.gossip.TestNode.freePort;
@@ -113,6 +114,7 @@ class JoinRulesTest {
             await().atMost(TIMEOUT)
                     .pollInterval(Duration.ofSeconds(1))
                     .until(() -> {
+                        awaitPortReleased(looping.port());
                         try (var starting = prepare(looping)) {
                             starting.open();
                             awaitStatus(starting, "n1", Member.ALIVE);
@@ -129,7 +131,8 @@ class JoinRulesTest {
                 var n2 = start(node("n2", freePort()))) {
             assertThat(n2.join(List.of("127.0.0.5:" + port))).isOne();
             awaitAll(List.of(n1, n2), 2);
-            assertThat(n2.joinTargets()).containsExactly("id-n1");
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() -> assertThat(n2.joinTargets()).containsExactly("id-n1"));
         }
     }
 

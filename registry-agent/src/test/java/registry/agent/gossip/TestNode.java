@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.BindException;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
@@ -37,7 +38,7 @@ record TestNode(
         Keyring keyring) {
     static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static final AgentConfig DEFAULTS = TestConfigs.load("{}", true);
-    private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
+    private static final Set<ServerSocket> PORT_RESERVATIONS = ConcurrentHashMap.newKeySet();
 
     static TestNode node(String name, int port, int... seeds) {
         return new TestNode(
@@ -99,21 +100,34 @@ record TestNode(
 
     /**
      * Returns a free port below the ephemeral range, so that an outgoing connection cannot take the
-     * port before the test binds it. No port is returned twice. Without that guarantee, a run that
-     * picks 50 random ports would get a duplicate about 5% of the time.
+     * port before the test binds it. No port is returned twice, even in concurrent test JVMs: each
+     * returned port is even, and is reserved by listening on the next odd port until the JVM exits.
      */
     static int freePort() throws IOException {
         while (true) {
-            int port = 10_000 + ThreadLocalRandom.current().nextInt(22_000);
-            if (!ALLOCATED_PORTS.add(port)) {
-                continue;
-            }
-            try (var socket = new ServerSocket(port, 1, LOOPBACK)) {
-                return socket.getLocalPort();
+            int port = 10_000 + 2 * ThreadLocalRandom.current().nextInt(5_000);
+            try {
+                PORT_RESERVATIONS.add(new ServerSocket(port + 1, 1, LOOPBACK));
+                new ServerSocket(port, 1, LOOPBACK).close();
+                return port;
             } catch (BindException taken) {
                 continue;
             }
         }
+    }
+
+    /**
+     * Waits until the port of a closed node can be bound again. A closed socket stays bound until
+     * the thread that was blocked on it has woken up.
+     */
+    static void awaitPortReleased(int port) {
+        await().atMost(20, TimeUnit.SECONDS)
+                .ignoreException(BindException.class)
+                .until(() -> {
+                    new DatagramSocket(port, LOOPBACK).close();
+                    new ServerSocket(port, 1, LOOPBACK).close();
+                    return true;
+                });
     }
 
     /** Returns the status of a member, or 0 if the member is unknown. */
@@ -147,6 +161,7 @@ record TestNode(
         member.protocol().datagrams().close();
         ((GossipTcp) member.protocol().getTransport()).clearConnections(false);
         member.close();
+        awaitPortReleased(member.self().port());
     }
 
     /** Returns a listener that sends the first byte of an HTTP response to its first client. */

@@ -148,7 +148,11 @@ class FairnessTest {
         var parsed = new AtomicInteger();
         var order = new CopyOnWriteArrayList<String>();
         start(
-                _ -> released = parsed.incrementAndGet() > flood,
+                _ -> {
+                    if (parsed.incrementAndGet() > flood) {
+                        released = true;
+                    }
+                },
                 client -> {
                     order.add(client);
                     // Keep the virtual thread's carrier thread busy until the other client's

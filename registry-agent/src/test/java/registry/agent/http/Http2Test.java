@@ -126,8 +126,17 @@ class Http2Test {
     @Test
     void countsStreamsTowardConnectionLimit() throws Exception {
         start(", \"limits\": {\"http_max_conns_per_client\": 10}");
-        var queries = startBlockingQueries(14);
-        awaitBlockedQueries(10);
+        var queries = startBlockingQueries(10);
+        // The request from start() can still count toward the limit after its response has arrived,
+        // so resend rejected queries until all ten are blocked.
+        await().atMost(60, SECONDS)
+                .until(() -> {
+                    if (queries.removeIf(CompletableFuture::isDone)) {
+                        queries.addAll(startBlockingQueries(10 - queries.size()));
+                    }
+                    return api.servers.blocked.size() == 10;
+                });
+        queries.addAll(startBlockingQueries(4));
         await().atMost(60, SECONDS)
                 .until(() -> queries.stream().filter(CompletableFuture::isDone).count() == 4);
         for (var query : queries) {

@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -258,13 +259,18 @@ class LimitsTest {
             wire.get("/v1/kv/none");
             assertThat(wire.response().status()).isEqualTo(404);
         }
-        var response = api.send("GET", "/v1/kv/none");
+        // Retry on I/O errors, because the server closes an excess connection if its request does
+        // not arrive within two seconds.
+        Wire.Response response =
+                await().ignoreExceptionsInstanceOf(IOException.class)
+                        .until(() -> api.send("GET", "/v1/kv/none"), Objects::nonNull);
         assertThat(response.status()).isEqualTo(429);
         assertThat(response.text()).contains("limits.http_max_conns_per_client");
         for (Wire wire : wires) {
             wire.close();
         }
         await().atMost(10, SECONDS)
+                .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(
                         () -> assertThat(api.send("GET", "/v1/kv/none").status()).isEqualTo(404));
     }

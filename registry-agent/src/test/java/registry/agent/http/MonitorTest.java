@@ -42,7 +42,7 @@ class MonitorTest {
             }
         }
         await().atMost(10, SECONDS).until(api.taps::isEmpty);
-        assertThat(api.http.openStreamCount()).isZero();
+        await().untilAsserted(() -> assertThat(api.http.openStreamCount()).isZero());
     }
 
     @Test

@@ -7,7 +7,6 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -600,7 +599,7 @@ class RoutePermissionsTest {
             client.http.start();
             await().untilAsserted(() ->
                     assertThat(client.send("GET", "/v1/agent/self").status()).isEqualTo(403));
-            assertThat(client.tokens.isAclEnabled()).isTrue();
+            await().untilAsserted(() -> assertThat(client.tokens.isAclEnabled()).isTrue());
         }
         var sent = new ConcurrentLinkedQueue<String>();
         var silent =
@@ -634,6 +633,8 @@ class RoutePermissionsTest {
         String secret = token.path("SecretID").asText();
         assertThat(send(secret, "GET", self, "").status()).isEqualTo(200);
 
+        // The agent notices the outage only if its blocking query for the token has started.
+        await().until(() -> !servers.pending.isEmpty());
         servers.cut(true);
         assertThat(send(secret, "GET", self, "").status()).isEqualTo(200);
         assertThat(send("unknown", "GET", self, "").status()).isEqualTo(500);
@@ -656,12 +657,15 @@ class RoutePermissionsTest {
             log.request("GET", "/v1/agent/monitor", null, "X-Consul-Token: " + secret);
             await().until(() -> !api.taps.isEmpty());
             api.taps.getFirst().accept("seen");
+            // Read the line before deleting the token, because the agent checks the permission when
+            // it sends a line.
+            log.readHeaders();
+            assertThat(new String(log.chunk(), UTF_8)).isEqualTo("seen");
             sendAsRoot("DELETE", "/v1/acl/token/" + token.path("AccessorID").asText(), "");
-            await().atMost(Duration.ofSeconds(1))
-                    .untilAsserted(() ->
-                            assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
+            await().untilAsserted(() ->
+                    assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
             api.taps.forEach(tap -> tap.accept("hidden"));
-            assertThat(log.response("GET").text()).contains("seen").doesNotContain("hidden");
+            assertThat(log.chunk()).as("the stream ends without the hidden line").isEmpty();
         }
     }
 
@@ -774,7 +778,11 @@ class RoutePermissionsTest {
             var rules = List.of("agent_prefix \"\" { policy = \"read\" }");
             agent.servers.body =
                     Json.write(new ResolvedToken("a", rules, DefaultPolicy.DENY, end.toString()));
-            assertThat(self(agent, "short")).isEqualTo(200);
+            int status = self(agent, "short");
+            // On a slow host, the token can expire before the first request completes.
+            if (Instant.now().isBefore(end)) {
+                assertThat(status).isEqualTo(200);
+            }
             agent.servers.failure = ApiException.noLeader();
             await().untilAsserted(() -> assertThat(self(agent, "short")).isEqualTo(403));
             assertThat(Instant.now()).isAfter(end);

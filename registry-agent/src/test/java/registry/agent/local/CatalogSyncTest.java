@@ -179,7 +179,7 @@ class CatalogSyncTest {
     void syncsWhenLeaderAppearsRightAfterFailedAttempt() throws Exception {
         servers.downUntilObserved();
         open(files(service("web", "web")));
-        await().atMost(5, SECONDS).until(() -> servers.services("n1").containsKey("web"));
+        await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
@@ -330,6 +330,9 @@ class CatalogSyncTest {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
         state.updateTtl("t", "passing", "");
+        // The first sync pushes the node concurrently with the service. Registering a node-level
+        // check waits for that push, so that it is not counted below.
+        state.addCheck(Checks.ttl("node", TTL));
         long before = servers.callCount();
         for (int i = 0; i < 50; i++) {
             state.updateTtl("t", "passing", "");
@@ -337,7 +340,7 @@ class CatalogSyncTest {
         }
 
         await().during(Duration.ofMillis(1200))
-                .atMost(3, SECONDS)
+                .atMost(20, SECONDS)
                 .until(() -> servers.callCount() == before + 50);
     }
 

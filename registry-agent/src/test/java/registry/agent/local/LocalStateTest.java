@@ -69,6 +69,14 @@ class LocalStateTest {
         state.addService(service, false);
     }
 
+    /**
+     * Waits until the first full sync has registered the node. Call this before counting writes and
+     * before registering any service, because a service registration also creates the node.
+     */
+    private void awaitNodeRegistration() {
+        await().atMost(20, SECONDS).until(() -> servers.node("n1") != null);
+    }
+
     private static CheckDefinition ttl(String id) {
         return Checks.ttl(id, TTL);
     }
@@ -343,6 +351,7 @@ class LocalStateTest {
 
     @Test
     void defersSyncWhenOnlyOutputChanges() {
+        awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
         state.updateTtl("a", "passing", "one");
         // The first output of a check is synced immediately. Only later changes are deferred.
@@ -512,6 +521,7 @@ class LocalStateTest {
 
     @Test
     void restartDoesNotWriteToCatalog() throws Exception {
+        awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", TTL)));
         state.updateTtl("a", "passing", "fine");
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "a").equals("passing"));
@@ -631,6 +641,7 @@ class LocalStateTest {
 
     @Test
     void reloadLeavesUnchangedDefinitionsRunning() throws Exception {
+        awaitNodeRegistration();
         Path runs = dir.resolve("runs");
         var script = Checks.script("s", Duration.ofHours(1), "echo run >>" + runs);
         state.reload(
@@ -641,7 +652,8 @@ class LocalStateTest {
         await().atMost(20, SECONDS)
                 .until(() ->
                         servers.status("n1", "t").equals("passing")
-                                && servers.status("n1", "s").equals("passing"));
+                                && servers.status("n1", "s").equals("passing")
+                                && servers.services("n1").containsKey("old"));
         long before = servers.callCount();
 
         state.reload(

@@ -122,7 +122,7 @@ class RealServerTest {
                         json ->
                                 json.put("TCP", "127.0.0.1:1")
                                         .put("Interval", "1h")
-                                        .put("Timeout", "1.5s")
+                                        .put("Timeout", "15.5s")
                                         .put("Notes", "some"));
         state.addService(service.with("", List.of(check), service.weights()), false);
         await().atMost(20, SECONDS)

@@ -105,7 +105,10 @@ class RpcClientTest {
         final HeldReads held = new HeldReads();
         volatile String leader = "";
         final List<RequestId> ids = new CopyOnWriteArrayList<>();
-        volatile boolean dies;
+
+        /** If not null, this server dies on the next write and the successor becomes the leader. */
+        volatile FakeServer successor;
+
         volatile Freshness freshness;
         volatile StreamingBody content;
 
@@ -136,7 +139,8 @@ class RpcClientTest {
         public ApiResponse call(ServerRequest request) throws InterruptedException {
             if (request.isWrite()) {
                 ids.add(WriteContext.id());
-                if (dies) {
+                if (successor != null) {
+                    successor.leader = successor.address;
                     close();
                     throw new ApiException(ApiException.Kind.INTERNAL, "gone");
                 }
@@ -371,10 +375,10 @@ class RpcClientTest {
         var s2 = new FakeServer("s2");
         s1.leader = s1.address;
         s2.leader = s1.address;
-        s1.dies = true;
+        s1.successor = s2;
         RpcClient client = client();
-        await().until(() -> client.leader().equals(s1.address));
-        s2.leader = s2.address;
+        await().until(() ->
+                client.leader().equals(s1.address) && client.peers().contains(s1.address));
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(s1.ids).hasSize(1).doesNotContainNull();
         assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +52,18 @@ class WanDirectoryTest {
     private <T extends AutoCloseable> T closeLater(T resource) {
         opened.add(resource);
         return resource;
+    }
+
+    /**
+     * Reserves a port until the test ends, so that a concurrent test cannot be assigned the port
+     * while its server is stopped. The reserving socket does not listen, so connections are refused
+     * and a server can still bind the port with {@code SO_REUSEADDR}.
+     */
+    private int reservePort() throws IOException {
+        Socket socket = closeLater(new Socket());
+        socket.setReuseAddress(true);
+        socket.bind(new InetSocketAddress("127.0.0.1", 0));
+        return socket.getLocalPort();
     }
 
     @AfterEach
@@ -226,7 +239,7 @@ class WanDirectoryTest {
 
     @Test
     void failsFastOnceDatacenterIsUnreachable() throws Exception {
-        var remote = new Site("dc2", 0, Datacenters.NONE);
+        var remote = new Site("dc2", reservePort(), Datacenters.NONE);
         WanDirectory datacenters = directoryOf(remote);
         await().until(() -> !datacenters.members().isEmpty());
         ServerClient servers = datacenters.in("dc2");
@@ -252,7 +265,7 @@ class WanDirectoryTest {
      */
     @Test
     void reportsUndiscoveredDatacenterAsMissing() throws Exception {
-        var offline = new Site("dc2", 0, Datacenters.NONE);
+        var offline = new Site("dc2", reservePort(), Datacenters.NONE);
         offline.close();
         WanDirectory datacenters = directoryOf(offline);
         RpcClient client = clientOf(new Site("dc1", 0, datacenters));
@@ -271,7 +284,7 @@ class WanDirectoryTest {
      */
     @Test
     void rediscoversServerThatChangesDatacenter() throws Exception {
-        var remote = new Site("dc1", 0, Datacenters.NONE);
+        var remote = new Site("dc1", reservePort(), Datacenters.NONE);
         WanDirectory datacenters = directoryOf(remote);
         for (String name : List.of("dc2", "dc3")) {
             remote.close();

@@ -161,13 +161,13 @@ class WatchLoopTest {
         agent.set(4, 200, "[]");
         onSleep = () -> agent.set(5, 200, "[{\"Node\":\"a\",\"ModifyIndex\":5}]");
         run("{\"type\": \"nodes\"}");
-        await().until(() -> agent.requests().getLast().endsWith("index=5"));
+        await().until(() -> agent.requests().contains("/v1/catalog/nodes?wait=300s&index=5"));
         agent.set(6, 200, "[{\"Node\":\"b\",\"ModifyIndex\":6}]");
         assertThat(next()).startsWith("6 ");
         onSleep = () -> {};
         agent.set(7, 200, "[]");
         assertThat(next()).startsWith("7 ");
-        await().until(() -> agent.requests().getLast().endsWith("index=7"));
+        await().until(() -> agent.requests().contains("/v1/catalog/nodes?wait=300s&index=7"));
         agent.set(8, 200, "[{\"Node\":\"c\"}]");
         assertThat(next()).startsWith("8 ");
     }
@@ -212,7 +212,7 @@ class WatchLoopTest {
         agent.set(3, 500, "No cluster leader");
         run("{\"type\": \"services\"}");
         await().until(() -> delays.size() >= 3);
-        assertThat(delays)
+        assertThat(List.copyOf(delays))
                 .startsWith(Duration.ofSeconds(5), Duration.ofSeconds(20), Duration.ofSeconds(45));
         agent.set(4, 200, "{}");
         assertThat(next()).isEqualTo("4 {}");

@@ -27,8 +27,10 @@ class AsyncLogStreamTest {
 
         @Override
         public void write(byte[] line, int offset, int length) throws IOException {
+            // Read the flag first, because a test may clear it as soon as the permit is taken.
+            boolean fails = diskFull;
             permits.acquireUninterruptibly();
-            if (diskFull) {
+            if (fails) {
                 throw new IOException("No space left on device");
             }
             written.incrementAndGet();

@@ -8,7 +8,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -148,10 +148,12 @@ class ServiceWatchTest {
 
     @Test
     void failsOverWhenAgentIsDown() throws IOException {
-        URI dead;
-        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            dead = URI.create("http://127.0.0.1:" + socket.getLocalPort());
-        }
+        // A bound socket that does not listen refuses connections, and keeps other tests from
+        // taking the port.
+        var socket = new Socket();
+        opened.add(socket);
+        socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        URI dead = URI.create("http://127.0.0.1:" + socket.getLocalPort());
         startWatch(Duration.ofSeconds(30), dead, agent("5"));
         awaitIndexes("0", "5");
     }
@@ -164,6 +166,8 @@ class ServiceWatchTest {
     void failsOverWhenQueryTimesOut() throws IOException {
         URI frozen = agent("5");
         startWatch(Duration.ofSeconds(1), frozen, agent("9"));
-        awaitIndexes("0", "5", "0", "9");
+        // More queries may follow, because the last one also times out.
+        await().atMost(10, SECONDS)
+                .untilAsserted(() -> assertThat(indexes()).startsWith("0", "5", "0", "9"));
     }
 }

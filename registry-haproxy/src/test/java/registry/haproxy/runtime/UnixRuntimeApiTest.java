@@ -38,6 +38,10 @@ class UnixRuntimeApiTest {
     }
 
     private UnixRuntimeApi api() {
+        return new UnixRuntimeApi(socket, Duration.ofSeconds(20));
+    }
+
+    private UnixRuntimeApi apiWithShortTimeout() {
         return new UnixRuntimeApi(socket, Duration.ofMillis(300));
     }
 
@@ -81,7 +85,8 @@ class UnixRuntimeApiTest {
 
     @Test
     void failsWhenReadTimesOut() {
-        assertThatThrownBy(() -> api().connect()).hasMessageContaining("is not responding");
+        assertThatThrownBy(() -> apiWithShortTimeout().connect())
+                .hasMessageContaining("is not responding");
     }
 
     /**
@@ -102,7 +107,8 @@ class UnixRuntimeApiTest {
                     break;
                 }
             }
-            assertThatThrownBy(() -> api().connect()).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> apiWithShortTimeout().connect())
+                    .isInstanceOf(IOException.class);
         } finally {
             for (SocketChannel channel : waiting) {
                 channel.close();

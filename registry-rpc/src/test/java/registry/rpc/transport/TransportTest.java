@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -27,6 +28,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -159,7 +161,7 @@ class TransportTest {
     @Test
     void keepsIdleConnectionOpen() {
         PeerConnection peerConnection = awaitConnection(dial("server"));
-        await().during(6, SECONDS).atMost(8, SECONDS).until(peerConnection::isOpen);
+        await().during(6, SECONDS).atMost(30, SECONDS).until(peerConnection::isOpen);
     }
 
     @Test
@@ -175,8 +177,18 @@ class TransportTest {
                 .until(() -> calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
     }
 
+    /**
+     * Starts a server on a loopback address that no other test uses. A concurrent test that listens
+     * on 127.0.0.1 then cannot take the port while this server is closed.
+     */
+    private void listenOnDedicatedAddress(String host) throws IOException {
+        server = newTransport("c1", protocol("server", this::respond));
+        address = server.listen(new InetSocketAddress(host, 0));
+    }
+
     @Test
     void reconnectsAfterConnectionLoss() throws Exception {
+        listenOnDedicatedAddress("127.0.83.1");
         PeerDialer peer = dial("server");
         PeerConnection first = awaitConnection(peer);
         server.close();
@@ -238,13 +250,13 @@ class TransportTest {
         opened.add(after);
         awaitConnection(after);
         await().atMost(5, SECONDS).until(() -> !old.isOpen());
-        assertThat(ended.get()).isGreaterThanOrEqualTo(1);
+        awaitWithoutDelay().untilAsserted(() -> assertThat(ended.get()).isGreaterThanOrEqualTo(1));
         before.close();
     }
 
     @Test
     void callsDoNotBlockWhenPeerStopsReading() throws Exception {
-        try (ServerSocket frozen = new ServerSocket(0)) {
+        try (ServerSocket frozen = new ServerSocket(0, 0, InetAddress.ofLiteral("127.0.0.1"))) {
             Protocol client = protocol("client", request -> {});
             PeerDialer peer =
                     newTransport("c1", client)
@@ -267,8 +279,10 @@ class TransportTest {
             long rejected =
                     calls.stream().filter(CompletableFuture::isCompletedExceptionally).count();
             assertThat(rejected).isGreaterThan(300);
-            await().atMost(8, SECONDS).until(() -> !peerConnection.isOpen());
-            assertThat(calls).allMatch(CompletableFuture::isCompletedExceptionally);
+            await().atMost(30, SECONDS).until(() -> !peerConnection.isOpen());
+            awaitWithoutDelay()
+                    .until(() ->
+                            calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
         }
     }
 
@@ -474,6 +488,7 @@ class TransportTest {
      */
     @Test
     void portIsReusableImmediatelyAfterClose() throws Exception {
+        listenOnDedicatedAddress("127.0.83.2");
         for (int i = 0; i < 10; i++) {
             Set<Thread> ended = acceptThreads();
             server.close();
@@ -543,6 +558,11 @@ class TransportTest {
                 Role.CLIENT);
     }
 
+    /** Starts a wait that checks its condition immediately instead of after one poll interval. */
+    private static ConditionFactory awaitWithoutDelay() {
+        return await().pollDelay(Duration.ZERO);
+    }
+
     private static PeerConnection awaitConnection(PeerDialer peer) {
         return await().atMost(5, SECONDS)
                 .until(peer::connection, peerConnection -> peerConnection != null);
@@ -566,9 +586,13 @@ class TransportTest {
         server.serve(one);
         try (Socket first = sendHandshake("127.0.0.1")) {
             assertThat(isAccepted(first)).isTrue();
+            // The server responds to the handshake before it registers the connection.
+            awaitWithoutDelay().until(() -> server.hasIncomingConnection("peer"));
         }
+        awaitWithoutDelay().until(() -> !server.hasIncomingConnection("peer"));
         try (Socket again = sendHandshake("127.0.0.1")) {
             assertThat(isAccepted(again)).isTrue();
+            awaitWithoutDelay().until(() -> server.hasIncomingConnection("peer"));
             try (Socket elsewhere = sendHandshake("127.0.0.2")) {
                 assertThat(isAccepted(elsewhere)).isFalse();
             }
@@ -584,8 +608,8 @@ class TransportTest {
     private Socket sendHandshake(String from) throws IOException {
         Socket socket = new Socket();
         socket.bind(new InetSocketAddress(from, 0));
-        socket.connect(address, 1000);
-        socket.setSoTimeout(2000);
+        socket.connect(address, 20_000);
+        socket.setSoTimeout(20_000);
         socket.getOutputStream()
                 .write(new PeerHandshake((byte) 8, "c1", "peer", "server", 0).bytes());
         return socket;

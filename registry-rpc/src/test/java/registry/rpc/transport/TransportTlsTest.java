@@ -130,7 +130,7 @@ class TransportTlsTest {
     private void assertRejected(PeerDialer peer) {
         BooleanSupplier linked = () -> peer.connection() != null;
         await().during(Duration.ofSeconds(1))
-                .atMost(Duration.ofSeconds(3))
+                .atMost(Duration.ofSeconds(20))
                 .until(() -> !linked.getAsBoolean());
         assertThat(requestCount).hasValue(0);
     }

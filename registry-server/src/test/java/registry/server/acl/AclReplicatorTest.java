@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -95,9 +96,12 @@ final class AclReplicatorTest {
                         .withInitialManagement(management)
                         .withTrustedMembers(true);
         var server = new TestServer(dataDir, config);
+        // One command creates the built-in tokens and the global-management policy.
+        ServerRequest listPolicies = TestServer.query("GET /v1/acl/policies", "", 0, Duration.ZERO);
         await().ignoreExceptions()
                 .until(() ->
-                        server.get("GET /v1/acl/token/self", "", "token=" + management).found());
+                        TestServer.write(server.server.privilegedClient(), listPolicies)
+                                .contains("global-management"));
         return server;
     }
 

@@ -3,6 +3,7 @@ package registry.server.raft;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.alipay.sofa.jraft.util.timer.Timer;
 import java.util.concurrent.CompletableFuture;
@@ -69,7 +70,10 @@ class ElectionBackoffTest {
         Timer elections = timers.getElectionTimer(false, "JRaft-ElectionTimer-<a>");
         assertThat(measureDelayMillis(elections, 200)).isGreaterThanOrEqualTo(800);
         Timer otherNodeTimer = timers.getElectionTimer(false, "JRaft-ElectionTimer-<b>");
-        assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800);
+        assertThat(RaftTimers.factor("<b>")).isEqualTo(1);
+        // Repeat the measurement if a busy host delays the timer.
+        await().untilAsserted(() ->
+                assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800));
     }
 
     /**

@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
+import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.InetSocketAddress;
@@ -16,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -130,7 +132,8 @@ class JraftNodeTest {
             }
         }
         try (TestServer server = TestServer.open(tmp, 20_000)) {
-            write(server, 1000, 2000);
+            writeAndAwaitSnapshot(server, 1000, 1500);
+            writeAndAwaitSnapshot(server, 1500, 2000);
             await().atMost(10, SECONDS).until(() -> !snapshots().contains(snapshots.getFirst()));
         }
         try (TestServer server = TestServer.open(tmp, 20_000)) {
@@ -225,7 +228,9 @@ class JraftNodeTest {
     @Test
     void boundsDiskUsageUnderManySmallWrites() throws IOException {
         try (TestServer server = TestServer.open(tmp, 1 << 20)) {
-            write(server, 0, 40_000);
+            for (int from = 0; from < 40_000; from += 10_000) {
+                writeAndAwaitSnapshot(server, from, from + 10_000);
+            }
             await().atMost(10, SECONDS).until(() -> firstLogIndex(server) > 20_000);
             assertThat(bytesBelow(tmp)).isLessThan(64L << 20);
         }
@@ -582,6 +587,17 @@ class JraftNodeTest {
         }
     }
 
+    /**
+     * Writes commands and waits for a snapshot with an index above {@code from}. Without the wait,
+     * a delayed snapshot could also cover later writes, which would result in fewer snapshots.
+     */
+    private static void writeAndAwaitSnapshot(TestServer server, int from, int to) {
+        write(server, from, to);
+        await().atMost(10, SECONDS)
+                .until(() ->
+                        Long.parseLong(server.consensus.stats().get("last_snapshot_index")) > from);
+    }
+
     private static Kind kind(CompletableFuture<?> future) {
         try {
             future.join();
@@ -618,11 +634,14 @@ class JraftNodeTest {
         }
     }
 
-    private static long bytesBelow(Path dir) throws IOException {
-        try (var files = Files.walk(dir)) {
-            return files.filter(Files::isRegularFile)
-                    .mapToLong(file -> file.toFile().length())
-                    .sum();
-        }
+    /**
+     * Returns the total size of the files in a directory tree. Files that are deleted concurrently
+     * count as empty.
+     */
+    private static long bytesBelow(Path dir) {
+        File[] files = dir.toFile().listFiles();
+        return files == null
+                ? dir.toFile().length()
+                : Arrays.stream(files).mapToLong(file -> bytesBelow(file.toPath())).sum();
     }
 }

@@ -70,6 +70,8 @@ class RaftClusterTest {
     void allServersApplySameCommandsInOrder() {
         Member leader = leader();
         write(leader, 0, 2000);
+        // If leadership changed during the writes, the former leader may still be catching up.
+        await().atMost(20, SECONDS).until(() -> leader.stateMachine.numbers().length == 2000);
         for (Member member : members.values()) {
             await().atMost(20, SECONDS).until(() -> member.stateMachine.numbers().length == 2000);
             assertThat(member.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
@@ -174,6 +176,7 @@ class RaftClusterTest {
         first.open();
         first.start(List.of());
         await().atMost(20, SECONDS).until(() -> first.stateMachine.numbers().length == 1000);
+        await().atMost(20, SECONDS).until(() -> second.stateMachine.numbers().length == 1000);
         assertThat(first.stateMachine.numbers()).isEqualTo(second.stateMachine.numbers());
         assertThat(Arrays.stream(second.stateMachine.numbers()).sorted().toArray())
                 .isEqualTo(LongStream.range(0, 1000).toArray());
@@ -185,19 +188,13 @@ class RaftClusterTest {
         Member behind = others(leader).getFirst();
         write(leader, 0, 100);
         behind.stop();
-        for (int from = 100; from < 3100; from += 500) {
-            write(leader, from, from + 500);
-            int written = from;
-            await().atMost(20, SECONDS)
-                    .until(() ->
-                            Long.parseLong(leader.consensus.stats().get("last_snapshot_index"))
-                                    > written);
-        }
+        writeWithSnapshots(leader, 100, 3100);
         await().atMost(20, SECONDS)
                 .until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 200);
         behind.open();
         behind.start(List.of());
         await().atMost(20, SECONDS).until(() -> behind.stateMachine.numbers().length == 3100);
+        await().atMost(20, SECONDS).until(() -> leader.stateMachine.numbers().length == 3100);
         assertThat(behind.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
         assertThat(behind.stateMachine.events()).anyMatch(event -> event.startsWith("load "));
         write(leader, 3100, 3200);
@@ -251,9 +248,7 @@ class RaftClusterTest {
     @Test
     void learnerIsReadyForPromotionAfterCatchingUp() throws Exception {
         Member leader = leader();
-        for (int from = 0; from < 3000; from += 500) {
-            write(leader, from, from + 500);
-        }
+        writeWithSnapshots(leader, 0, 3000);
         await().atMost(20, SECONDS)
                 .until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 500);
         Member joiner = new Member("n4");
@@ -448,6 +443,21 @@ class RaftClusterTest {
 
     private List<Member> others(Member member) {
         return members.values().stream().filter(other -> other != member).toList();
+    }
+
+    /**
+     * Writes numbers in batches of 500 and waits for a snapshot after each batch. The log is
+     * truncated only up to the second newest snapshot, so one late snapshot would not be enough.
+     */
+    private void writeWithSnapshots(Member leader, int from, int to) {
+        for (int next = from; next < to; next += 500) {
+            write(leader, next, next + 500);
+            int written = next;
+            await().atMost(20, SECONDS)
+                    .until(() ->
+                            Long.parseLong(leader.consensus.stats().get("last_snapshot_index"))
+                                    > written);
+        }
     }
 
     private void write(Member leader, int from, int to) {

@@ -106,7 +106,7 @@ class RaftConnectionsTest {
         CompletableFuture<Object> reply = call("peer");
         assertThat(reply).isNotDone();
         connections.connectOnly(Set.of());
-        await().atMost(2, SECONDS).until(reply::isCompletedExceptionally);
+        await().atMost(10, SECONDS).until(reply::isCompletedExceptionally);
     }
 
     @Test
@@ -114,7 +114,7 @@ class RaftConnectionsTest {
         CompletableFuture<Object> reply = call("peer");
         assertThat(reply).isNotDone();
         connections.close();
-        await().atMost(2, SECONDS).until(reply::isCompletedExceptionally);
+        await().atMost(10, SECONDS).until(reply::isCompletedExceptionally);
     }
 
     @Test
@@ -139,7 +139,9 @@ class RaftConnectionsTest {
     void followerKeepsRespondingAfterFailedRequest(@TempDir Path dir) throws Exception {
         try (var transport = new Transport(() -> "c1", null);
                 NodeStore store = NodeStore.open(dir)) {
-            ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES);
+            // Use an election timeout of one minute, because the test sends no periodic heartbeats
+            // and the follower must not forget its leader.
+            ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES, 600);
             RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeName());
             storage.bind("c1", List.of(storage.raftId(), "peer"));
             InetSocketAddress at = transport.listen(LOOPBACK);

@@ -53,7 +53,8 @@ class BlockingQueriesTest {
 
     @Test
     void interruptedReadLeavesNoWatch() {
-        var blocked = new TestServer.Pending(() -> reads.read(BLOCKED));
+        // A non-stale read would return after two seconds, because its index is in the future.
+        var blocked = new TestServer.Pending(() -> reads.read(BLOCKED.with(Consistency.STALE)));
         assertThat(store.watches().size()).isPositive();
         blocked.abort();
         assertThatThrownBy(blocked::join).hasCauseInstanceOf(InterruptedException.class);

@@ -64,7 +64,6 @@ class LeaderForwarderTest {
     private final TestServer leader = closeAfterTest(new TestServer());
     private final Transport leaderTransport = closeAfterTest(new Transport(() -> "", null));
     private final Follower follower = new Follower();
-    private final Transport followerTransport = closeAfterTest(new Transport(() -> "", null));
     private LeaderForwarder forwarder;
     private InetSocketAddress followerAddress;
 
@@ -100,7 +99,12 @@ class LeaderForwarderTest {
 
     @BeforeEach
     void start() throws IOException {
-        String leaderAddress = serve(leader.server, leaderTransport, "n1");
+        startFollower(serve(leader.server, leaderTransport, "n1"));
+    }
+
+    private void startFollower(String leaderAddress) throws IOException {
+        follower.leader = leaderAddress;
+        Transport followerTransport = closeAfterTest(new Transport(() -> "", null));
         forwarder =
                 closeAfterTest(
                         new LeaderForwarder(
@@ -112,7 +116,15 @@ class LeaderForwarderTest {
                                 ServerRoutes::find));
         followerTransport.serve(forwarder.service());
         followerAddress = followerTransport.listen(new InetSocketAddress("127.0.0.1", 0));
-        follower.leader = leaderAddress;
+    }
+
+    /**
+     * Replaces the forwarder with one that has never known the original leader. The old forwarder
+     * may still be connected to that leader, and would relay requests through it.
+     */
+    private void restartFollower(String leaderAddress) throws IOException {
+        forwarder.close();
+        startFollower(leaderAddress);
     }
 
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
@@ -255,7 +267,7 @@ class LeaderForwarderTest {
     void wakesForwardedBlockingQuery() {
         leader.put("a", "1");
         long index = reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))).index();
-        TestServer.Pending blockedQuery = sendAsync(get("a", index, Consistency.DEFAULT), 1000);
+        TestServer.Pending blockedQuery = sendAsync(get("a", index, Consistency.DEFAULT), 7000);
         await().until(() -> forwardedCount() == 1);
         assertThat(blockedQuery).isNotDone();
         leader.put("a", "2");
@@ -267,7 +279,7 @@ class LeaderForwarderTest {
     void propagatesCancellationOfForwardedQuery() {
         leader.put("a", "1");
         long index = reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))).index();
-        TestServer.Pending blockedQuery = sendAsync(get("a", index, Consistency.DEFAULT), 1000);
+        TestServer.Pending blockedQuery = sendAsync(get("a", index, Consistency.DEFAULT), 7000);
         await().until(() -> forwardedCount() == 1);
         blockedQuery.abort();
         await().until(() -> forwardedCount() == 0);
@@ -287,7 +299,7 @@ class LeaderForwarderTest {
             await().until(() -> peer.connection() != null);
             var server = new RemoteServer("follower", peer, false);
             new TestServer.Pending(
-                    () -> server.send(get("a", index, Consistency.DEFAULT), within(1000)));
+                    () -> server.send(get("a", index, Consistency.DEFAULT), within(7000)));
             await().until(() -> forwardedCount() == 1);
         }
         await().until(() -> forwardedCount() == 0);
@@ -325,7 +337,7 @@ class LeaderForwarderTest {
 
     @Test
     void forwardedErrorsKeepKindAndText() {
-        assertThatThrownBy(() -> write(connectToFollower(), set("", "1"), 1000))
+        assertThatThrownBy(() -> write(connectToFollower(), set("", "1"), 7000))
                 .isInstanceOfSatisfying(
                         ApiException.class,
                         over -> {
@@ -358,7 +370,7 @@ class LeaderForwarderTest {
                                         .withInitialManagement("root")
                                         .withTrustedMembers(true)));
         var transport = closeAfterTest(new Transport(() -> "", null));
-        follower.leader = serve(strict.server, transport, "n3");
+        restartFollower(serve(strict.server, transport, "n3"));
         RpcTarget server = connectToFollower();
         await().ignoreExceptions()
                 .until(() -> TokenContext.as("root", () -> write(server, set("a", "1"), 1000)));
@@ -378,8 +390,8 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void failsWithNoLeaderWhenLeaderIsUnknown() {
-        follower.leader = "";
+    void failsWithNoLeaderWhenLeaderIsUnknown() throws IOException {
+        restartFollower("");
         assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100))
                 .hasMessage("No cluster leader");
         assertThatThrownBy(() ->
@@ -464,16 +476,19 @@ class LeaderForwarderTest {
         lagging.consensus.setLastContactMillis(60_000);
 
         assertThat(reply(blocked).index()).isEqualTo(modified("a"));
-        assertThat(server.tryQuery(stale)).isNull();
-        assertThat(server.call(stale).index()).isEqualTo(modified("a"));
+        // If a status probe times out, stale reads are served locally until the next one succeeds.
+        await().untilAsserted(() -> {
+            assertThat(server.tryQuery(stale)).isNull();
+            assertThat(server.call(stale).index()).isEqualTo(modified("a"));
+        });
 
         lagging.consensus.setLastContactMillis(0);
         await().until(() -> server.call(stale).index() == oldIndex);
     }
 
     @Test
-    void errorNamesUnresponsiveLeader() {
-        follower.leader = "127.0.0.1:2";
+    void errorNamesUnresponsiveLeader() throws IOException {
+        restartFollower("127.0.0.1:2");
         assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100))
                 .isInstanceOfSatisfying(
                         ApiException.class,
@@ -482,9 +497,9 @@ class LeaderForwarderTest {
     }
 
     @Test
-    void waitsForLeaderElectedBeforeTimeout() {
+    void waitsForLeaderElectedBeforeTimeout() throws IOException {
         String leaderAddress = follower.leader;
-        follower.leader = "";
+        restartFollower("");
         TestServer.Pending pendingRead = sendAsync(get("a", 0, Consistency.DEFAULT), 7000);
         CompletableFuture<Boolean> written =
                 CompletableFuture.supplyAsync(() -> write(forwarder, set("b", "1")));
@@ -496,11 +511,14 @@ class LeaderForwarderTest {
 
     /** Two servers that each consider the other the leader must not forward a request in a loop. */
     @Test
-    void doesNotForwardRequestTwice() {
+    void doesNotForwardRequestTwice() throws IOException {
+        restartFollower("");
         follower.leader = "127.0.0.1:" + followerAddress.getPort();
-        assertThatThrownBy(() ->
-                        connectToFollower().send(get("a", 0, Consistency.DEFAULT), within(200)))
-                .hasMessageContaining("No cluster leader");
+        RpcTarget server = connectToFollower();
+        // Until the follower has connected to itself, the error is "not responding".
+        await().untilAsserted(() ->
+                assertThatThrownBy(() -> server.send(get("a", 0, Consistency.DEFAULT), within(200)))
+                        .hasMessageContaining("No cluster leader"));
     }
 
     /**
@@ -539,7 +557,7 @@ class LeaderForwarderTest {
     void appliesWriteOnceWhenResponseIsLost() throws Exception {
         var lossy = new LossyServer();
         Transport transport = closeAfterTest(new Transport(() -> "", null));
-        follower.leader = serve(lossy, transport, "n3");
+        restartFollower(serve(lossy, transport, "n3"));
         leader.put("counter", "0");
         for (int i = 0; i < 50; i++) {
             long index = modified("counter");

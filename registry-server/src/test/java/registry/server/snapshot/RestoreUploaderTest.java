@@ -219,8 +219,8 @@ class RestoreUploaderTest {
             test.nanos.addAndGet(Duration.ofMinutes(14).toNanos());
             test.put("b", "2");
             restore(fresh, save(test));
-            fresh.nanos.addAndGet(Duration.ofSeconds(61).toNanos());
             long before = fresh.consensus.index();
+            fresh.nanos.addAndGet(Duration.ofSeconds(61).toNanos());
             fresh.members.put("nobody", "", 0, MembershipView.State.LEAVING);
             org.awaitility.Awaitility.await()
                     .untilAsserted(() -> assertThat(fresh.consensus.index()).isGreaterThan(before));

@@ -285,6 +285,9 @@ class NodeStoreTest {
                 }
             }
             put(store, NodeStore.META, "last", "yes", true);
+            // Wait for the flush thread, which may still be deleting obsolete WAL files.
+            store.db().pauseBackgroundWork();
+            store.db().continueBackgroundWork();
             copy(tmp.resolve("data"), image);
         }
         return image;

@@ -46,7 +46,10 @@ class GossipSocketsTest {
                     .put(new byte[] {4, 127, 0, 0, 1, 1, 2})
                     .array();
 
-    private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(30);
+
+    /** The handshake timeout for tests that wait for it to expire. */
+    private static final Duration SHORT_HANDSHAKE_TIMEOUT = Duration.ofSeconds(1);
 
     private final Deque<AutoCloseable> opened = new ConcurrentLinkedDeque<>();
 
@@ -72,7 +75,11 @@ class GossipSocketsTest {
         final BlockingQueue<Socket> admitted = new LinkedBlockingQueue<>();
 
         Host(Keyring ring) throws IOException {
-            sockets = new GossipSockets(ring, HANDSHAKE_TIMEOUT);
+            this(ring, HANDSHAKE_TIMEOUT);
+        }
+
+        Host(Keyring ring, Duration handshakeTimeout) throws IOException {
+            sockets = new GossipSockets(ring, handshakeTimeout);
             serverSocket = sockets.createServerSocket("test");
             serverSocket.bind(new InetSocketAddress(LOOPBACK, 0));
             opened.push(serverSocket);
@@ -104,7 +111,7 @@ class GossipSocketsTest {
         Socket socket = sockets.createSocket("test");
         opened.push(socket);
         try {
-            socket.connect(host.address(), 2_000);
+            socket.connect(host.address(), 10_000);
             socket.getOutputStream().write(CONNECTION_HEADER);
         } catch (IOException refused) {
             // The caller detects the rejection when it reads from the socket.
@@ -219,16 +226,16 @@ class GossipSocketsTest {
     void probeReportsReasonForRejection() throws Exception {
         var encrypted = new Host(keyring(KEY_ONE));
         var plain = new Host(Keyring.off());
-        new GossipSockets(keyring(KEY_ONE)).probe(encrypted.address(), 2_000);
-        new GossipSockets(Keyring.off()).probe(plain.address(), 2_000);
+        new GossipSockets(keyring(KEY_ONE)).probe(encrypted.address(), 9_000);
+        new GossipSockets(Keyring.off()).probe(plain.address(), 9_000);
         assertThatThrownBy(
-                        () -> new GossipSockets(keyring(KEY_TWO)).probe(encrypted.address(), 2_000))
+                        () -> new GossipSockets(keyring(KEY_TWO)).probe(encrypted.address(), 9_000))
                 .isInstanceOf(HandshakeRejectedException.class)
                 .hasMessageStartingWith("No installed keys could decrypt the message");
-        assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(encrypted.address(), 2_000))
+        assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(encrypted.address(), 9_000))
                 .hasMessage(
                         "the peer requires encryption, but this node does not use a gossip key (encrypt)");
-        assertThatThrownBy(() -> new GossipSockets(keyring(KEY_ONE)).probe(plain.address(), 2_000))
+        assertThatThrownBy(() -> new GossipSockets(keyring(KEY_ONE)).probe(plain.address(), 9_000))
                 .hasMessage("this node has a gossip key (encrypt), but the peer has none");
         assertThat(encrypted.admitted).isEmpty();
         assertThat(plain.admitted).isEmpty();
@@ -306,7 +313,12 @@ class GossipSocketsTest {
             dial(new GossipSockets(ring), host);
             assertThat(host.next()).isNotNull();
             assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(10));
-            assertThat(isClosedByPeer(silentClients.getFirst()))
+
+            var shortTimeoutHost = new Host(ring, SHORT_HANDSHAKE_TIMEOUT);
+            var silent = new Socket(LOOPBACK, shortTimeoutHost.serverSocket.getLocalPort());
+            opened.push(silent);
+            silent.getOutputStream().write("bela".getBytes(US_ASCII));
+            assertThat(isClosedByPeer(silent))
                     .as("a silent client is eventually disconnected")
                     .isTrue();
         }
@@ -341,7 +353,8 @@ class GossipSocketsTest {
     void connectTimesOutWhenPeerIsFrozen() throws Exception {
         try (var frozen = new ServerSocket(0, 5, LOOPBACK)) {
             Socket socket =
-                    new GossipSockets(keyring(KEY_ONE), HANDSHAKE_TIMEOUT).createSocket("test");
+                    new GossipSockets(keyring(KEY_ONE), SHORT_HANDSHAKE_TIMEOUT)
+                            .createSocket("test");
             opened.push(socket);
             assertThatThrownBy(() -> socket.connect(frozen.getLocalSocketAddress(), 2_000))
                     .isInstanceOf(IOException.class);
