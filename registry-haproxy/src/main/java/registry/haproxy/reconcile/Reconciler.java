@@ -210,11 +210,15 @@ public final class Reconciler implements Runnable {
     }
 
     /**
-     * Waits for the three background tasks that write HAProxy's files, the cached instances and the
-     * status report. Each task is interrupted if it does not finish within four seconds. Call this
-     * after {@link #run} has returned.
+     * Saves the instances once more, and waits for the three background tasks that write HAProxy's
+     * files, the cached instances and the status report. Each task is interrupted if it does not
+     * finish within four seconds. Call this after {@link #run} has returned.
      */
     public void finishWrites() throws InterruptedException {
+        if (started) {
+            // Instances may have changed since the last full pass saved them.
+            saveInstances.request();
+        }
         configUpdater.finish();
         saveInstances.finish();
         saveReport.finish();
@@ -550,10 +554,12 @@ public final class Reconciler implements Runnable {
                                     + "in HAProxy's global section")
                             .formatted(open));
         }
+        // Skip this check during a reload, because the session may belong to the old worker, whose
+        // frontends are stopped. A reload can also start in the background during the query.
+        List<String> closed =
+                reloader.isPending() ? List.of() : Statistics.closedFrontends(session);
         if (!reloader.isPending()) {
-            // Skip this check during a reload, because the session may belong to the old worker,
-            // whose frontends are stopped.
-            Statistics.closedFrontends(session).forEach(message -> recordOutage(problems, message));
+            closed.forEach(message -> recordOutage(problems, message));
         }
     }
 

@@ -264,6 +264,8 @@ public final class Reloader {
     @GuardedBy("this")
     private void send(MasterCli cli, Pending reload) {
         lastReload = nanoTime.getAsLong();
+        // Report the reload as pending before HAProxy can stop the old worker's frontends.
+        pending = reload;
         Duration timeout = RELOAD_TIMEOUT;
         try {
             cli.reload();

@@ -95,6 +95,17 @@ class ReconcilerTest {
     }
 
     @Test
+    void savesLatestInstancesOnShutdown() throws Exception {
+        setInstances("a", 1);
+        setInstances("b", 2);
+        reconciler.reconcile(Set.of(), true);
+        reconciler.finishWrites();
+        setInstances("b", 3);
+        reconciler.finishWrites();
+        assertThat(directory.resolve("last-good.json")).content().contains("10.0.0.3");
+    }
+
+    @Test
     void appliesAllRemovalsBeforeAdditions() {
         haproxy.reply(
                 "show servers state",
