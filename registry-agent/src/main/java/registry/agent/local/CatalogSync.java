@@ -399,11 +399,10 @@ final class CatalogSync implements AutoCloseable {
             if (remote != null) {
                 localTables.mergeFromCatalog(group, before, remote);
             }
-            if (remote == null && !localTables.hasGroup(group)) {
-                acknowledged.remove(group);
-            } else {
-                acknowledged.put(group, remote == null ? SyncEntry.EMPTY : remote);
-            }
+            SyncEntry next =
+                    remote == null && localTables.hasGroup(group) ? SyncEntry.EMPTY : remote;
+            // Compare again, because a push does not hold the lock when it records its result.
+            acknowledged.compute(group, (_, current) -> current == before ? next : current);
         }
     }
 

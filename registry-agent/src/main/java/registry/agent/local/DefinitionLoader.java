@@ -158,7 +158,17 @@ record DefinitionLoader(
         reloadChecks(files.checks().stream().map(CheckIds::withDefaults).toList());
     }
 
+    /**
+     * Replaces the standalone checks of the configuration files in a single change. Anti-entropy
+     * therefore never sees a check as missing while the check moves between two services that both
+     * remain registered.
+     */
     private void reloadChecks(List<CheckDefinition> checks) {
+        localChecks.change(() -> replaceFileChecks(checks), all -> {});
+    }
+
+    private LocalTables.ChangeSet replaceFileChecks(List<CheckDefinition> checks) {
+        var changeSet = new LocalTables.ChangeSet(null);
         Set<String> desiredIds = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
         checks.forEach(check -> desiredIds.add(CheckIds.qualifiedId(check)));
         for (LocalCheck entry : localTables.allChecks()) {
@@ -167,12 +177,13 @@ record DefinitionLoader(
                     && !entry.embedded
                     && !desiredIds.contains(check.id())
                     && !desiredIds.contains(CheckIds.qualifiedId(check))) {
-                localChecks.change(() -> localTables.removeCheck(check.id()), all -> {});
+                changeSet.append(localTables.removeCheck(check.id()));
             }
         }
         for (CheckDefinition check : checks) {
-            localChecks.change(() -> localTables.putCheck(check, Source.FILE, true), all -> {});
+            changeSet.append(localTables.putCheck(check, Source.FILE, true));
         }
+        return changeSet;
     }
 
     private void validate(Definitions files) {

@@ -133,7 +133,9 @@ final class LocalChecks implements AutoCloseable {
     private static void addCheckRows(LocalTables.ChangeSet changeSet, LocalStore.Changes changes) {
         for (LocalCheck check : changeSet.removed()) {
             if (changeSet.created().stream()
-                    .noneMatch(other -> other.id().equalsIgnoreCase(check.id()))) {
+                    .noneMatch(other ->
+                            other.id().equalsIgnoreCase(check.id())
+                                    && other.belongsTo(check.definition.serviceId()))) {
                 changes.deleteCheck(check.id());
                 changes.deleteResult(check.id());
             }

@@ -89,6 +89,16 @@ final class LocalTables {
             this(service, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         }
 
+        /** Adds the checks of a later change. Does nothing if {@code later} is null. */
+        void append(@Nullable ChangeSet later) {
+            if (later != null) {
+                created.removeAll(later.removed);
+                removed.addAll(later.removed);
+                created.addAll(later.created);
+                again.addAll(later.again);
+            }
+        }
+
         /**
          * Returns the affected service and checks as catalog entries, keyed by group name. A group
          * is a service with its checks, or the node-level checks.
