@@ -87,8 +87,10 @@ public final class CatalogMembers implements MembershipView {
 
     @Override
     public List<Peer> all() {
-        StateView catalog = store.current();
+        // Read the catalog last, so that it contains every node that was registered before one of
+        // these members appeared.
         List<Peer> members = gossip.all();
+        StateView catalog = store.current();
         boolean seesOtherCluster = cluster.foreign(members).stream().anyMatch(Peer::server);
         Map<String, Long> conflicts = new HashMap<>();
         List<Peer> view = new ArrayList<>();

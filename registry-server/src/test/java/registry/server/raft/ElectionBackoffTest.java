@@ -72,8 +72,8 @@ class ElectionBackoffTest {
         Timer otherNodeTimer = timers.getElectionTimer(false, "JRaft-ElectionTimer-<b>");
         assertThat(RaftTimers.factor("<b>")).isEqualTo(1);
         // Repeat the measurement if a busy host delays the timer.
-        await().untilAsserted(() ->
-                assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800));
+        await().untilAsserted(
+                        () -> assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800));
     }
 
     /**
