@@ -241,7 +241,7 @@ public final class Transport implements AutoCloseable {
         IOUtils.closeQuietly(listener);
         try {
             if (acceptor != null) {
-                acceptor.join(TimeUnit.SECONDS.toMillis(1));
+                acceptor.join(TimeUnit.SECONDS.toMillis(5));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
