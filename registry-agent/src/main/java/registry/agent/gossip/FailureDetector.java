@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -30,9 +29,11 @@ import registry.rpc.membership.MembershipView.State;
  * <ol>
  *   <li>Each node sends a UDP heartbeat to its neighbors every 800 ms. Any message from a process
  *       counts as a sign of life.
- *   <li>A suspect is probed every 200 ms with a UDP ping. After the first rounds, this node also
- *       requests the suspect's other neighbors to ping it (an indirect probe), in case only the
- *       direct path is broken. Every third round adds a TCP ping, in case UDP is blocked.
+ *   <li>A suspect is probed every 200 ms with a UDP ping. Every 600 ms, this node also sends a TCP
+ *       ping, in case UDP is blocked, and requests the suspect's other neighbors to ping it (an
+ *       indirect probe), in case only the direct path is broken. Indirect probes are less frequent
+ *       because each one costs about 25 datagrams, which would add to the load that often causes
+ *       the silence.
  *   <li>A suspect fails after 6.2 seconds of silence, so that an outage of up to five seconds is
  *       tolerated.
  *   <li>If the suspect's host refuses connections, the agent may be restarting, so the timeout is
@@ -47,7 +48,7 @@ import registry.rpc.membership.MembershipView.State;
  */
 class FailureDetector {
     private static final Logger log = LoggerFactory.getLogger(FailureDetector.class);
-    private static final long HEARTBEAT_INTERVAL_MILLIS = 800;
+    static final long HEARTBEAT_INTERVAL_MILLIS = 800;
 
     /** How long a process may be silent before it is probed. */
     static final long SUSPECT_TIMEOUT_MILLIS = 2_000;
@@ -221,7 +222,11 @@ class FailureDetector {
      * @return the processes that have failed. This detector stops monitoring them.
      */
     List<ProbeTarget> tick() {
-        sendHeartbeats();
+        if (clock.now() >= nextHeartbeat) {
+            nextHeartbeat = clock.now() + HEARTBEAT_INTERVAL_MILLIS;
+            reportMissingHeartbeats();
+            sendHeartbeats();
+        }
         wakeAt = nextHeartbeat;
         List<ProbeTarget> failed = new ArrayList<>();
         for (ProbeTarget peer : peers.values()) {
@@ -240,12 +245,8 @@ class FailureDetector {
         return failed;
     }
 
-    private void sendHeartbeats() {
-        if (clock.now() < nextHeartbeat) {
-            return;
-        }
-        nextHeartbeat = clock.now() + HEARTBEAT_INTERVAL_MILLIS;
-        reportMissingHeartbeats();
+    /** Sends a heartbeat to each neighbor, regardless of when the next one is due. */
+    void sendHeartbeats() {
         neighbors()
                 .forEach(peer ->
                         send(
@@ -298,7 +299,9 @@ class FailureDetector {
         if (round > 0) {
             send(Kind.PING, node.id(), peer.id, peer.id, localAddress, peer.address);
         }
-        if (round > 2) {
+        // A suspect that is not a neighbor has a short timeout and only two indirect probers, so it
+        // is probed indirectly in every round.
+        if (round > 2 && (round % 3 == 0 || !peer.isNeighbor)) {
             for (MemberRecord prober : selectIndirectProbers(peer)) {
                 send(
                         Kind.PING_REQ,
@@ -454,7 +457,8 @@ class FailureDetector {
                 }
             }
             case PING_REQ -> {
-                if (findMemberAt(address).isPresent()) {
+                // Ping only known members, so that a requester cannot direct traffic elsewhere.
+                if (node.table.findAt(address).isPresent()) {
                     // Prefer the requester's advertised address, because a host with several
                     // addresses may send from a different one.
                     InetSocketAddress requester =
@@ -475,20 +479,11 @@ class FailureDetector {
         }
     }
 
-    /** Sends an ACK to the member that requested an indirect probe. */
+    /** Sends an ACK to the requester of an indirect probe, if the requester is a known member. */
     private void relayAck(UUID source, UUID target, InetSocketAddress address) {
-        findMemberAt(address)
+        node.table
+                .findAt(address)
                 .ifPresent(to -> send(Kind.ACK, source, to.process(), target, address, address));
-    }
-
-    /**
-     * Returns the member that has the given address, or empty if there is none. Callers use this to
-     * relay datagrams only to known members.
-     */
-    private Optional<MemberRecord> findMemberAt(InetSocketAddress address) {
-        return node.table.all().stream()
-                .filter(member -> address.equals(member.socketAddress()))
-                .findFirst();
     }
 
     private void send(

@@ -26,6 +26,10 @@ import registry.common.os.ListenException;
  * The JGroups protocol layer that runs {@link MembershipProtocol} on top of {@link GossipTcp},
  * replacing the JGroups group membership service. A single thread, {@code gossip}, passes queued
  * events and timer ticks to the protocol one at a time and executes the resulting actions.
+ *
+ * <p>A busy node must not look like a failed one, because a false failure causes more gossip.
+ * Datagrams therefore have their own queue and overtake the TCP messages, which are much more
+ * expensive to process, and heartbeats are sent even while a backlog delays the next tick.
  */
 final class GossipEventLoop extends Protocol {
     /** The maximum total size of the received messages that are queued for the event loop. */
@@ -34,11 +38,24 @@ final class GossipEventLoop extends Protocol {
     /** The approximate memory that a queued event needs in addition to its content. */
     private static final int EVENT_OVERHEAD_BYTES = 256;
 
+    /**
+     * The maximum number of datagrams that overtake each other event. The limit keeps a flood of
+     * datagrams from starving those events.
+     */
+    private static final int MAX_DATAGRAMS_PER_TASK = 32;
+
+    /** The time without heartbeats after which the loop sends them without waiting for a tick. */
+    private static final long MAX_HEARTBEAT_GAP_MILLIS =
+            FailureDetector.HEARTBEAT_INTERVAL_MILLIS + 200;
+
     private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
     private final GossipConfig config;
     private final MembershipProtocol membership;
     private final Consumer<ProtocolAction.ForAgent> agent;
+    private final Queue<Task> datagramTasks = new ConcurrentLinkedQueue<>();
     private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
+    private final PendingJoins pendingJoins = new PendingJoins();
+    private long lastHeartbeatAt = now();
     private volatile @Nullable GossipUdp datagrams;
     private volatile @Nullable Thread thread;
 
@@ -106,22 +123,61 @@ final class GossipEventLoop extends Protocol {
 
     private void run() {
         while (thread == Thread.currentThread()) {
-            if (tasks.isEmpty()) {
+            if (tasks.isEmpty() && datagramTasks.isEmpty()) {
                 LockSupport.parkNanos(MILLISECONDS.toNanos(membership.wakeAt() - now()));
             }
-            // Before running the tick, process the messages that have already arrived. Otherwise
+            // Before running the tick, process the events that have already arrived. Otherwise
             // their senders would be considered silent.
-            long batchStart = now();
-            Task task = tasks.poll();
-            while (task != null) {
-                step(Math.max(membership.time(), task.arrived()), task.input());
-                queueSpace.release(task.bytes());
-                task = task.arrived() < batchStart ? tasks.poll() : null;
-            }
+            processBatch();
             if (now() >= membership.wakeAt()) {
                 step(now(), new ProtocolEvent.Tick(System.currentTimeMillis()));
             }
         }
+    }
+
+    /**
+     * Processes the events that are queued now, and some of the datagrams that arrive meanwhile.
+     */
+    private void processBatch() {
+        long batchStart = now();
+        processDatagrams(Integer.MAX_VALUE);
+        while (processNext(tasks, batchStart)) {
+            processDatagrams(MAX_DATAGRAMS_PER_TASK);
+            if (now() - lastHeartbeatAt > MAX_HEARTBEAT_GAP_MILLIS) {
+                lastHeartbeatAt = now();
+                step(membership.time(), new ProtocolEvent.Backlog());
+            }
+        }
+        long durationMillis = now() - batchStart;
+        if (durationMillis > FailureDetector.SUSPECT_TIMEOUT_MILLIS) {
+            log.warn(
+                    "gossip is receiving messages faster than this process can handle them: duration_millis=%d",
+                    durationMillis);
+        }
+    }
+
+    /** Processes up to {@code limit} of the datagrams that are queued now. */
+    private void processDatagrams(int limit) {
+        long start = now();
+        int count = 0;
+        while (count < limit && processNext(datagramTasks, start)) {
+            count++;
+        }
+    }
+
+    /**
+     * Processes the first task of a queue, provided that the task arrived by {@code time}. Returns
+     * whether a task was processed.
+     */
+    private boolean processNext(Queue<Task> queue, long time) {
+        Task task = queue.peek();
+        if (task == null || task.arrived() > time) {
+            return false;
+        }
+        queue.remove();
+        step(Math.max(membership.time(), task.arrived()), task.input());
+        queueSpace.release(task.bytes());
+        return true;
     }
 
     private void step(long now, ProtocolEvent event) {
@@ -158,7 +214,8 @@ final class GossipEventLoop extends Protocol {
     }
 
     private void enqueue(ProtocolEvent event, int bytes) {
-        tasks.add(new Task(now(), event, bytes));
+        (event instanceof ProtocolEvent.Packet ? datagramTasks : tasks)
+                .add(new Task(now(), event, bytes));
         if (!(event instanceof ProtocolEvent.Packet(Datagram datagram, var from))
                 || datagram.kind() != Datagram.Kind.HEARTBEAT) {
             LockSupport.unpark(thread);
@@ -221,19 +278,42 @@ final class GossipEventLoop extends Protocol {
 
     private void execute(ProtocolAction action) {
         switch (action) {
+            case ProtocolAction.JoinResponse response -> {
+                pendingJoins.onResponse(response.joinAddress());
+                agent.accept(response);
+            }
             case ProtocolAction.ForAgent forAgent -> agent.accept(forAgent);
-            case ProtocolAction.SendMessage sendMessage ->
-                    sendMessage(sendMessage.to(), sendMessage.message());
+            case ProtocolAction.SendMessage(List<InetSocketAddress> to, GossipMessage message) -> {
+                if (!isRedundantJoinRequest(to.getFirst(), message)) {
+                    sendMessage(to, message);
+                }
+            }
             case ProtocolAction.Ping ping ->
                     send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
             case ProtocolAction.Disconnect disconnect ->
-                    this.<GossipTcp>getDownProtocol()
-                            .disconnect(
-                                    new IpAddress(
-                                            disconnect.from().getAddress(),
-                                            disconnect.from().getPort()));
-            case ProtocolAction.Send send -> datagrams().send(send.datagram(), send.to());
+                    tcp().disconnect(toAddress(disconnect.from()));
+            case ProtocolAction.Send(Datagram datagram, InetSocketAddress to) -> {
+                if (datagram.kind() == Datagram.Kind.HEARTBEAT) {
+                    lastHeartbeatAt = now();
+                }
+                datagrams().send(datagram, to);
+            }
         }
+    }
+
+    private boolean isRedundantJoinRequest(InetSocketAddress to, GossipMessage message) {
+        String joinAddress = message.requestedJoinAddress();
+        return joinAddress != null
+                && !pendingJoins.trySend(
+                        joinAddress, message.self(), tcp().isConnectedTo(toAddress(to)), now());
+    }
+
+    private GossipTcp tcp() {
+        return getDownProtocol();
+    }
+
+    private static IpAddress toAddress(InetSocketAddress address) {
+        return new IpAddress(address.getAddress(), address.getPort());
     }
 
     /** Returns the UDP transport. Must not be called before {@link #start}. */
@@ -248,6 +328,6 @@ final class GossipEventLoop extends Protocol {
     }
 
     private void send(InetSocketAddress to, byte[] content) {
-        down_prot.down(new BytesMessage(new IpAddress(to.getAddress(), to.getPort()), content));
+        down_prot.down(new BytesMessage(toAddress(to), content));
     }
 }

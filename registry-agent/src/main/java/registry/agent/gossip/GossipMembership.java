@@ -21,16 +21,13 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -45,7 +42,6 @@ import registry.api.Member;
 import registry.api.Node;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.IpAddresses;
-import registry.common.os.DurableFiles;
 import registry.common.os.ListenException;
 
 /**
@@ -94,6 +90,7 @@ public final class GossipMembership implements Membership {
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
     private final RetryJoin seeds;
+    private final MemberFileWriter memberFileWriter;
     private final GossipSockets sockets;
     private final JoinDialer dialer;
     private final ConnectivityCheck connectivity;
@@ -119,20 +116,6 @@ public final class GossipMembership implements Membership {
      * notification is already scheduled, so a burst of changes results in a single notification.
      */
     private final AtomicBoolean listenersNotified = new AtomicBoolean(true);
-
-    /**
-     * The executor that saves the member addresses. If the disk stalls, only the newest task stays
-     * queued.
-     */
-    private final ExecutorService memberFileWriter =
-            new ThreadPoolExecutor(
-                    0,
-                    1,
-                    0,
-                    MILLISECONDS,
-                    new ArrayBlockingQueue<>(1),
-                    Thread.ofPlatform().daemon().name("gossip-member-file").factory(),
-                    new ThreadPoolExecutor.DiscardOldestPolicy());
 
     /**
      * The executor that notifies listeners and schedules join retries. Its tasks must not block on
@@ -174,6 +157,7 @@ public final class GossipMembership implements Membership {
                         0,
                         State.STARTING,
                         System.currentTimeMillis());
+        memberFileWriter = new MemberFileWriter(id, table, seeds, config.keyring());
         sockets = new GossipSockets(config.keyring());
         dialer = new JoinDialer(seeds, sockets);
         connectivity = new ConnectivityCheck(initialRecord, table, config.keyring());
@@ -189,7 +173,7 @@ public final class GossipMembership implements Membership {
                         ? connectivity.probeMember(request.expected().nodeId())
                         : respondToProbe(request.expected()));
         resources.push(scheduler::shutdownNow);
-        resources.push(memberFileWriter::shutdownNow);
+        resources.push(memberFileWriter);
         resources.push(keyrings);
     }
 
@@ -332,17 +316,13 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Contacts the seeds if a join attempt is due, saves the current members, and schedules the
-     * next call. The backoff between attempts doubles up to {@code retry_interval}. While this node
-     * is isolated, the backoff is limited to eight seconds, so that the node finds replacement
-     * servers quickly. A node is isolated if it knows no other live member, or if it is a client
-     * that knows no live server.
+     * Contacts the seeds if a join attempt is due, and schedules the next call. The backoff between
+     * attempts doubles up to {@code retry_interval}. While this node is isolated, the backoff is
+     * limited to eight seconds, so that the node finds replacement servers quickly. A node is
+     * isolated if it knows no other live member, or if it is a client that knows no live server.
      */
     private void retryJoin(long backoffMillis) {
-        List<MemberRecord> others =
-                table.all().stream()
-                        .filter(member -> member.isLive() && !member.process().equals(id))
-                        .toList();
+        List<MemberRecord> others = table.liveExcept(id);
         long limit = Math.max(1, options.retryInterval().toMillis());
         boolean lacksServers =
                 others.isEmpty()
@@ -352,31 +332,8 @@ public final class GossipMembership implements Membership {
                 || GossipEventLoop.now() - lastJoinAttempt >= backoffMillis) {
             contactSeeds();
         }
-        if (!others.isEmpty()
-                && localRecord().state() == State.ALIVE
-                && (seeds.remember(others) || config.keyring().isProvisional())) {
-            memberFileWriter.execute(this::persistJoin);
-        }
         long delayMillis = Math.min(Math.min(backoffMillis, limit), MAX_ISOLATED_BACKOFF_MILLIS);
         schedule(() -> retryJoin(Math.min(2 * backoffMillis, limit)), delayMillis);
-    }
-
-    /**
-     * Saves the addresses of the current members and confirms the keyring. A keyring is provisional
-     * until this node has joined other members, which proves that they accept its key. Blocks on
-     * disk I/O.
-     */
-    private void persistJoin() {
-        seeds.write();
-        try {
-            config.keyring().confirm();
-        } catch (IOException e) {
-            log.warn(
-                    "failed to delete serf/local.keyring.provisional; while this file exists, a "
-                            + "restart replaces the saved gossip key with the value of encrypt: "
-                            + "error=\"{}\"",
-                    DurableFiles.explain(e));
-        }
     }
 
     private void contactSeeds() {
@@ -399,12 +356,8 @@ public final class GossipMembership implements Membership {
      * at that address. Returns null if there is neither.
      */
     private @Nullable MemberRecord nodeAt(String joinAddress) {
-        return table.all().stream()
-                .filter(member ->
-                        member.isLive()
-                                && joinAddress.equals(
-                                        IpAddresses.withPort(member.address(), member.port())))
-                .findFirst()
+        return table.findAt(IpAddresses.socketAddress(joinAddress))
+                .filter(MemberRecord::isLive)
                 .or(() -> joinResponses.getOrDefault(joinAddress, Optional.empty()))
                 .orElse(null);
     }
@@ -515,6 +468,7 @@ public final class GossipMembership implements Membership {
 
     private void onChanged() {
         listenersNotified.set(true);
+        memberFileWriter.onChange();
         listeners.forEach(listener -> schedule(listener, 0));
     }
 
@@ -556,7 +510,7 @@ public final class GossipMembership implements Membership {
 
     @Override
     public List<Peer> all() {
-        return table.visible().stream().map(MemberRecord::peer).toList();
+        return table.peers();
     }
 
     /**
@@ -654,7 +608,7 @@ public final class GossipMembership implements Membership {
         protocol.accept(new ProtocolEvent.Leave());
         hasLeft.completeOnTimeout(null, LEAVE_TIMEOUT_MILLIS, MILLISECONDS).join();
         if (!options.rejoinAfterLeave()) {
-            seeds.remember(List.of());
+            seeds.forget();
             seeds.write();
         }
     }

@@ -166,6 +166,10 @@ final class GossipTcp extends TCP {
         }
     }
 
+    boolean isConnectedTo(Address peer) {
+        return srv.connectionEstablishedTo(peer);
+    }
+
     void disconnect(Address from) {
         srv.closeConnection(from);
     }

@@ -18,10 +18,12 @@ import registry.rpc.encryption.DatagramCipher;
  */
 final class GossipUdp implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GossipUdp.class);
+    private static final long CLOSE_TIMEOUT_MILLIS = 5_000;
 
     private final DatagramCipher cipher;
     private final Consumer<ProtocolEvent> protocol;
     private final DatagramSocket socket;
+    private final Thread receiver;
 
     /**
      * Binds the UDP port and starts the receiver thread.
@@ -39,7 +41,7 @@ final class GossipUdp implements AutoCloseable {
             throw new ListenException(
                     "ports.serf_lan", "udp", bind.getHostAddress(), config.port(), e);
         }
-        Thread.ofPlatform().daemon().name("gossip-udp").start(this::receive);
+        receiver = Thread.ofPlatform().daemon().name("gossip-udp").start(this::receive);
     }
 
     void send(Datagram datagram, InetSocketAddress to) {
@@ -72,8 +74,14 @@ final class GossipUdp implements AutoCloseable {
         }
     }
 
+    /** Closes the socket, and waits for the receiver thread, which keeps the port bound. */
     @Override
     public void close() {
         socket.close();
+        try {
+            receiver.join(CLOSE_TIMEOUT_MILLIS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

@@ -5,6 +5,7 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -15,10 +16,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
@@ -56,7 +58,7 @@ final class MemberTable {
     private final long leftTtlMillis;
 
     @GuardedBy("this")
-    private final SortedMap<String, MemberRecord> members = new TreeMap<>();
+    private final SortedMap<String, MemberEntry> members = new TreeMap<>();
 
     /** An index from process IDs and node IDs to the keys of {@link #members}. */
     @GuardedBy("this")
@@ -65,15 +67,13 @@ final class MemberTable {
     @GuardedBy("this")
     private final TreeSet<MemberRecord> departed = new TreeSet<>(EVICTION_ORDER);
 
-    /**
-     * An upper bound for the JSON size of each record, with the same keys as {@code members}.
-     * {@link #totalBytes} is the sum of these sizes.
-     */
-    @GuardedBy("this")
-    private final Map<String, Integer> sizes = new HashMap<>();
-
+    /** The sum of {@link MemberEntry#bytes} over all members. */
     @GuardedBy("this")
     private int totalBytes;
+
+    /** The result of {@link #peers}, or null if the table has changed since it was computed. */
+    @GuardedBy("this")
+    private @Nullable List<Peer> cachedPeers;
 
     /**
      * Creates an empty table.
@@ -87,16 +87,28 @@ final class MemberTable {
     }
 
     @GuardedBy("this")
+    private @Nullable MemberRecord recordAt(@Nullable String key) {
+        MemberEntry entry = key == null ? null : members.get(key);
+        return entry == null ? null : entry.record;
+    }
+
+    @GuardedBy("this")
+    private int bytesAt(String key) {
+        MemberEntry entry = members.get(key);
+        return entry == null ? 0 : entry.bytes;
+    }
+
+    @GuardedBy("this")
     private void store(MemberRecord record, int bytes) {
         String key = key(record.name());
-        MemberRecord before = members.get(key);
+        MemberRecord before = recordAt(key);
         if (before != null) {
             drop(before);
         }
-        members.put(key, record);
+        members.put(key, new MemberEntry(record, bytes));
+        cachedPeers = null;
         keys.put(record.process(), key);
         keys.put(record.id(), key);
-        sizes.put(key, bytes);
         totalBytes += bytes;
         if (record.state() == State.FAILED || record.state() == State.LEFT) {
             departed.add(record);
@@ -106,11 +118,11 @@ final class MemberTable {
     @GuardedBy("this")
     private void drop(MemberRecord record) {
         String key = key(record.name());
-        members.remove(key);
+        totalBytes -= Objects.requireNonNull(members.remove(key)).bytes;
+        cachedPeers = null;
         keys.remove(record.process(), key);
         keys.remove(record.id(), key);
         departed.remove(record);
-        totalBytes -= Objects.requireNonNull(sizes.remove(key));
     }
 
     /** Stores this node's record, which is exempt from the size limits. */
@@ -133,7 +145,7 @@ final class MemberTable {
         if (bytes > MAX_RECORD_BYTES || !makeRoom(update, bytes)) {
             return false;
         }
-        MemberRecord known = members.get(key(update.name()));
+        MemberRecord known = recordAt(key(update.name()));
         store(known == null ? update : update.asReplacementOf(known), bytes);
         return true;
     }
@@ -149,8 +161,7 @@ final class MemberTable {
     @GuardedBy("this")
     private boolean makeRoom(MemberRecord update, int bytes) {
         String key = key(update.name());
-        while (bytes > sizes.getOrDefault(key, 0)
-                && totalBytes - sizes.getOrDefault(key, 0) + bytes > MAX_TABLE_BYTES) {
+        while (bytes > bytesAt(key) && totalBytes - bytesAt(key) + bytes > MAX_TABLE_BYTES) {
             if (departed.isEmpty()
                     || !update.isLive() && EVICTION_ORDER.compare(departed.first(), update) >= 0) {
                 return false;
@@ -176,7 +187,7 @@ final class MemberTable {
     synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
         return Stream.of(key(update.name()), keys.get(update.id()))
                 .filter(Objects::nonNull)
-                .flatMap(key -> Stream.ofNullable(members.get(key)))
+                .flatMap(key -> Stream.ofNullable(recordAt(key)))
                 .filter(holder -> holder.isLive() && update.incarnation() >= holder.incarnation())
                 .filter(holder ->
                         holder.process().equals(update.process())
@@ -187,7 +198,7 @@ final class MemberTable {
 
     /** Returns whether a record belongs to an unknown member or supersedes the stored record. */
     synchronized boolean isNewer(MemberRecord record) {
-        MemberRecord known = members.get(key(record.name()));
+        MemberRecord known = recordAt(key(record.name()));
         return known == null || supersedes(record, known);
     }
 
@@ -199,7 +210,8 @@ final class MemberTable {
         Map<String, MemberRecord> known = new HashMap<>();
         remoteRecords.forEach(record -> known.put(key(record.name()), record));
         List<MemberRecord> newer = new ArrayList<>();
-        members.forEach((key, member) -> {
+        members.forEach((key, entry) -> {
+            MemberRecord member = entry.record;
             MemberRecord old = known.get(key);
             if (old == null || supersedes(member, old)) {
                 newer.add(member);
@@ -274,40 +286,20 @@ final class MemberTable {
      * tables are equal. Pruned members and members that are still starting are excluded.
      */
     synchronized long digest() {
-        long sum = 0;
-        for (MemberRecord member : visible()) {
-            if (member.state() == State.STARTING) {
-                continue;
-            }
-            if (member.state() == State.ALIVE) {
-                // Hashing the content detects a forged record that has the same version as the
-                // real one.
-                sum =
-                        31 * sum
-                                + Objects.hash(
-                                        member.id(),
-                                        member.address(),
-                                        member.port(),
-                                        member.server(),
-                                        member.rpcPort(),
-                                        member.tags(),
-                                        member.facts());
-            }
-            sum = 31 * sum + member.process().toString().hashCode();
-            sum = 31 * sum + member.incarnation();
-            sum = 31 * sum + member.version();
-            sum = 31 * sum + member.state().name().hashCode();
+        long digest = 0;
+        for (MemberEntry entry : members.values()) {
+            digest = entry.appendTo(digest);
         }
-        return sum;
+        return digest;
     }
 
     synchronized Optional<MemberRecord> find(String name) {
-        return Optional.ofNullable(members.get(key(name)));
+        return Optional.ofNullable(recordAt(key(name)));
     }
 
     /** Returns the member with the given process ID, if any. */
     synchronized Optional<MemberRecord> findByProcess(UUID process) {
-        return Optional.ofNullable(keys.get(process)).map(members::get);
+        return Optional.ofNullable(recordAt(keys.get(process)));
     }
 
     /**
@@ -317,7 +309,7 @@ final class MemberTable {
     synchronized List<MemberRecord> findConflicts(MemberRecord record) {
         List<MemberRecord> conflicts = new ArrayList<>();
         for (String key : new String[] {key(record.name()), keys.get(record.id())}) {
-            MemberRecord known = key == null ? null : members.get(key);
+            MemberRecord known = recordAt(key);
             if (known != null
                     && known.isLive()
                     && known.conflictsWith(record)
@@ -328,12 +320,36 @@ final class MemberTable {
         return conflicts;
     }
 
+    /** Returns the live members other than the given process. */
+    List<MemberRecord> liveExcept(UUID process) {
+        List<MemberRecord> live = all();
+        live.removeIf(member -> !member.isLive() || member.process().equals(process));
+        return live;
+    }
+
     /** Returns the gossip addresses of the live members. */
     synchronized Set<InetSocketAddress> liveAddresses() {
-        return members.values().stream()
-                .filter(MemberRecord::isLive)
-                .map(MemberRecord::socketAddress)
-                .collect(Collectors.toSet());
+        Set<InetSocketAddress> live = HashSet.newHashSet(members.size());
+        for (MemberEntry entry : members.values()) {
+            if (entry.address != null && entry.record.isLive()) {
+                live.add(entry.address);
+            }
+        }
+        return live;
+    }
+
+    /** Returns the member at a gossip address, if any. A live member takes precedence. */
+    synchronized Optional<MemberRecord> findAt(InetSocketAddress address) {
+        MemberRecord found = null;
+        for (MemberEntry entry : members.values()) {
+            if (address.equals(entry.address)) {
+                found = entry.record;
+                if (found.isLive()) {
+                    break;
+                }
+            }
+        }
+        return Optional.ofNullable(found);
     }
 
     /**
@@ -341,11 +357,29 @@ final class MemberTable {
      * that gossip cannot bring them back.
      */
     synchronized List<MemberRecord> visible() {
-        return members.values().stream().filter(member -> !member.isPruned()).toList();
+        return all().stream().filter(member -> !member.isPruned()).toList();
+    }
+
+    /** Returns the {@linkplain #visible visible} members as an immutable list of peers. */
+    synchronized List<Peer> peers() {
+        if (cachedPeers == null) {
+            List<Peer> peers = new ArrayList<>(members.size());
+            for (MemberEntry entry : members.values()) {
+                if (entry.peer != null) {
+                    peers.add(entry.peer);
+                }
+            }
+            cachedPeers = List.copyOf(peers);
+        }
+        return cachedPeers;
     }
 
     synchronized List<MemberRecord> all() {
-        return new ArrayList<>(members.values());
+        List<MemberRecord> all = new ArrayList<>(members.size());
+        for (MemberEntry entry : members.values()) {
+            all.add(entry.record);
+        }
+        return all;
     }
 
     private static String key(String name) {

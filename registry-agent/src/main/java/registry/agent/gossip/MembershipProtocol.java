@@ -119,6 +119,12 @@ class MembershipProtocol {
      */
     private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
 
+    /**
+     * The processes that were asked since the last tick to refute their failure. They are not asked
+     * again before the next tick, because their responses may be in this node's backlog.
+     */
+    private final Set<UUID> notifiedSinceTick = new HashSet<>();
+
     /** The neighbors that have not yet acknowledged that this node is leaving. */
     private final Set<UUID> pendingLeaveAcks = new HashSet<>();
 
@@ -166,6 +172,10 @@ class MembershipProtocol {
         }
         switch (event) {
             case ProtocolEvent.Tick tick -> onTick(tick.wallMillis());
+            case ProtocolEvent.Backlog _ -> {
+                detector.sendHeartbeats();
+                postponeSuspicions();
+            }
             case ProtocolEvent.Seeds found -> startJoinAttempt(found.seeds());
             case ProtocolEvent.Started _ -> onStarted();
             case ProtocolEvent.Packet packet -> onDatagram(packet.datagram(), packet.from());
@@ -203,6 +213,7 @@ class MembershipProtocol {
 
     private void onTick(long wallMillis) {
         clock.setWall(wallMillis);
+        notifiedSinceTick.clear();
         long now = clock.now();
         if (!running) {
             running = true;
@@ -432,7 +443,9 @@ class MembershipProtocol {
         MemberRecord member = table.findByProcess(process).orElse(null);
         boolean hasReconnected = detector.onAlive(process);
         if (member != null && !member.isLive()) {
-            requestRefutation(member);
+            if (notifiedSinceTick.add(process)) {
+                requestRefutation(member);
+            }
         } else if (member != null && hasReconnected) {
             // When two processes connect to each other simultaneously, one connection is closed
             // and its messages may be lost. Compare the member tables to recover the lost updates.
@@ -700,6 +713,13 @@ class MembershipProtocol {
     private void resetSuspicions() {
         suspicions.clear();
         caughtUpAt = clock.now() + 2 * Dissemination.COMPARE_INTERVAL_MILLIS;
+    }
+
+    /** Restarts the wait for refutations, because they may be in this node's backlog. */
+    private void postponeSuspicions() {
+        long earliest = clock.now() + FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS;
+        suspicions.replaceAll((_, suspicion) ->
+                new Suspicion(suspicion.failure(), Math.max(suspicion.due(), earliest)));
     }
 
     /**

@@ -14,6 +14,9 @@ sealed interface ProtocolEvent {
      */
     record Tick(long wallMillis) implements ProtocolEvent {}
 
+    /** An event that is delivered about once a second while queued events delay the ticks. */
+    record Backlog() implements ProtocolEvent {}
+
     /** An event that requests a join attempt through the given seed addresses. */
     record Seeds(Collection<Seed> seeds) implements ProtocolEvent {}
 

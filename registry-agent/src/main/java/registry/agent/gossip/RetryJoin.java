@@ -8,6 +8,7 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -23,7 +24,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.net.HostPort;
-import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 
 /**
@@ -50,8 +50,11 @@ final class RetryJoin {
     private final Predicate<InetSocketAddress> isSelf;
     private final long incarnation;
 
-    /** The node IDs of the last known members, by their addresses. */
-    private volatile Map<String, String> remembered;
+    /** The last known members. */
+    private volatile List<Seed> remembered;
+
+    @GuardedBy("this")
+    private boolean isForgotten;
 
     private final Object fileLock = new Object();
 
@@ -85,8 +88,29 @@ final class RetryJoin {
         this.file = file;
         this.isSelf = isSelf;
         MemberFile saved = read(file);
-        remembered = saved.members();
+        remembered = toSeeds(saved.members());
         incarnation = Math.max(System.currentTimeMillis(), saved.incarnation() + 1);
+    }
+
+    private List<Seed> toSeeds(Map<String, String> nodeIdsByAddress) {
+        List<Seed> seeds = new ArrayList<>();
+        nodeIdsByAddress.forEach((text, nodeId) -> {
+            try {
+                seeds.add(new Seed(parseLiteral(text), nodeId));
+            } catch (IOException | IllegalArgumentException e) {
+                LOG.warn(
+                        "ignoring invalid address of a last known member: file={} address={}",
+                        file,
+                        text);
+            }
+        });
+        return seeds.stream().filter(seed -> !isSelf.test(seed.address())).toList();
+    }
+
+    /** Parses an IP address with an optional port, without a DNS lookup. */
+    private InetSocketAddress parseLiteral(String text) throws IOException {
+        HostPort hostPort = HostPort.parse(text, port);
+        return new InetSocketAddress(InetAddress.ofLiteral(hostPort.host()), hostPort.port());
     }
 
     private static MemberFile read(@Nullable Path file) {
@@ -127,9 +151,7 @@ final class RetryJoin {
 
     private boolean isLocalAddress(String name) {
         try {
-            HostPort hostPort = HostPort.parse(name, port);
-            return isSelf.test(
-                    new InetSocketAddress(InetAddress.ofLiteral(hostPort.host()), hostPort.port()));
+            return isSelf.test(parseLiteral(name));
         } catch (IOException | IllegalArgumentException e) {
             return false;
         }
@@ -146,18 +168,7 @@ final class RetryJoin {
     List<Seed> seeds() {
         Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
         addresses().forEach(address -> seeds.put(address, Seed.joinAddress(address)));
-        remembered.forEach((text, nodeId) -> {
-            try {
-                resolve(text).stream()
-                        .filter(isSelf.negate())
-                        .forEach(address -> seeds.putIfAbsent(address, new Seed(address, nodeId)));
-            } catch (UnknownHostException e) {
-                LOG.warn(
-                        "ignoring invalid address of a last known member: file={} address={}",
-                        file,
-                        text);
-            }
-        });
+        remembered.forEach(seed -> seeds.putIfAbsent(seed.address(), seed));
         return List.copyOf(seeds.values());
     }
 
@@ -199,15 +210,29 @@ final class RetryJoin {
      *     #write}
      */
     boolean remember(Collection<MemberRecord> members) {
-        Map<String, String> next = new TreeMap<>();
+        List<Seed> next = new ArrayList<>();
         for (MemberRecord member : members) {
-            if (!isSelf.test(Objects.requireNonNull(member.socketAddress()))) {
-                next.put(IpAddresses.withPort(member.address(), member.port()), member.id());
+            InetSocketAddress address = Objects.requireNonNull(member.socketAddress());
+            if (!isSelf.test(address)) {
+                next.add(new Seed(address, member.id()));
             }
         }
-        boolean hasChanged = !next.equals(remembered);
-        remembered = next;
-        return hasChanged;
+        synchronized (this) {
+            if (isForgotten || Set.copyOf(next).equals(Set.copyOf(remembered))) {
+                return false;
+            }
+            remembered = next;
+            return true;
+        }
+    }
+
+    /**
+     * Clears the list of last known members in memory. Later calls to {@link #remember} have no
+     * effect.
+     */
+    synchronized void forget() {
+        isForgotten = true;
+        remembered = List.of();
     }
 
     /**
@@ -220,7 +245,9 @@ final class RetryJoin {
         }
         try {
             synchronized (fileLock) {
-                DurableFiles.replace(file, Json.write(new MemberFile(incarnation, remembered)));
+                Map<String, String> members = new TreeMap<>();
+                remembered.forEach(seed -> members.put(seed.addressText(), seed.nodeId()));
+                DurableFiles.replace(file, Json.write(new MemberFile(incarnation, members)));
             }
         } catch (IOException e) {
             LOG.warn(

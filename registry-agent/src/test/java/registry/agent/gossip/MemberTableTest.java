@@ -52,6 +52,28 @@ class MemberTableTest {
         assertThat(table.find("n2").orElseThrow().state()).isEqualTo(State.ALIVE);
     }
 
+    /** Agents of different versions compare digests, so the algorithm must not change. */
+    @Test
+    void computesPinnedDigest() {
+        table.merge(TestRecords.member("a", "10.0.0.1", 8301), 10);
+        table.merge(TestRecords.member("b", "10.0.0.2", 8301).withState(State.FAILED, 10), 10);
+        table.merge(
+                TestRecords.member("c", "10.0.0.3", 8301).withState(State.LEFT, 10).markPruned(),
+                10);
+        table.putLocal(TestRecords.member("d", "10.0.0.4", 8301).withState(State.STARTING, 10));
+        table.merge(TestRecords.member("e", "10.0.0.5", 8301), 10);
+        assertThat(table.digest()).isEqualTo(2195646064619189872L);
+    }
+
+    @Test
+    void prefersLiveMemberAtSharedAddress() {
+        MemberRecord live = TestRecords.member("b", "10.0.0.1", 8301);
+        table.merge(TestRecords.member("a", "10.0.0.1", 8301).withState(State.FAILED, 10), 10);
+        table.merge(live, 10);
+        table.merge(TestRecords.member("c", "10.0.0.1", 8301).withState(State.FAILED, 10), 10);
+        assertThat(table.findAt(live.socketAddress())).contains(live);
+    }
+
     @Test
     void rejectsOversizedRecord() {
         MemberRecord record = record(1, State.ALIVE, 5);

@@ -82,6 +82,14 @@ class RetryJoinTest {
     }
 
     @Test
+    void doesNotRememberMembersAfterLeaving() {
+        RetryJoin seeds = seeds();
+        seeds.forget();
+        assertThat(seeds.remember(List.of(TestRecords.member("n2", "10.0.0.2", 8301)))).isFalse();
+        assertThat(seeds.seeds()).isEmpty();
+    }
+
+    @Test
     void restoresMembersAndIncreasesIncarnationAfterRestart() throws Exception {
         names.put("10.0.0.2", List.of("10.0.0.2"));
         RetryJoin first = seeds();
