@@ -13,8 +13,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -23,7 +21,6 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -31,7 +28,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
@@ -58,21 +54,6 @@ public final class GossipMembership implements Membership {
     private static final Duration LEFT_MEMBER_TTL = Duration.ofHours(24);
     private static final long LEAVE_TIMEOUT_MILLIS = 5_000;
 
-    /**
-     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. The
-     * value is short because agents often start together. The first attempt then fails if the other
-     * agent is not listening yet.
-     */
-    private static final long INITIAL_JOIN_BACKOFF_MILLIS = 1_000;
-
-    /**
-     * The maximum backoff between join attempts while this agent is isolated. An agent is isolated
-     * if it knows no other live member. A client agent is also isolated if it knows no live server.
-     */
-    private static final long MAX_ISOLATED_BACKOFF_MILLIS = 8_000;
-
-    private static final long JOIN_TIMEOUT_NANOS = 5_000_000_000L;
-
     /** How long startup waits for a server to acknowledge this node's first announcement. */
     private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
 
@@ -93,6 +74,7 @@ public final class GossipMembership implements Membership {
     private final MemberFileWriter memberFileWriter;
     private final GossipSockets sockets;
     private final JoinDialer dialer;
+    private final JoinCoordinator joins;
     private final ConnectivityCheck connectivity;
     private final KeyringManager keyrings;
     private final NameConflictResolver nameConflict = new NameConflictResolver();
@@ -101,15 +83,6 @@ public final class GossipMembership implements Membership {
     private final CompletableFuture<Void> hasLeft = new CompletableFuture<>();
     private final CompletableFuture<Void> announced = new CompletableFuture<>();
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
-
-    /**
-     * A map from each current join address to the node that last responded at that address. The
-     * value is empty if no node has responded yet.
-     */
-    private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
-
-    /** The time when the last join attempt started, as returned by {@link GossipEventLoop#now}. */
-    private volatile long lastJoinAttempt;
 
     /**
      * Whether the listeners have been notified of the latest change. While the flag is false, a
@@ -168,6 +141,9 @@ public final class GossipMembership implements Membership {
         protocol =
                 new GossipEventLoop(
                         config, new MembershipProtocol(node, nameConflict), this::handleAction);
+        joins =
+                new JoinCoordinator(
+                        config, initialRecord, table, seeds, dialer, protocol, this::schedule);
         sockets.onIdentityProbe(request ->
                 request.indirect()
                         ? connectivity.probeMember(request.expected().nodeId())
@@ -259,7 +235,7 @@ public final class GossipMembership implements Membership {
         protocol.accept(new ProtocolEvent.Started());
         // Contact the seeds again, because nodes that were starting at the same time have not seen
         // each other yet.
-        contactSeeds();
+        joins.contactSeeds();
         announced.completeOnTimeout(null, ANNOUNCE_TIMEOUT_MILLIS, MILLISECONDS).join();
     }
 
@@ -298,7 +274,7 @@ public final class GossipMembership implements Membership {
             checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);
         }
-        retryJoin(INITIAL_JOIN_BACKOFF_MILLIS);
+        joins.start();
         if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
             schedule(
                     () -> {
@@ -315,94 +291,14 @@ public final class GossipMembership implements Membership {
         }
     }
 
-    /**
-     * Contacts the seeds if a join attempt is due, and schedules the next call. The backoff between
-     * attempts doubles up to {@code retry_interval}. While this node is isolated, the backoff is
-     * limited to eight seconds, so that the node finds replacement servers quickly. A node is
-     * isolated if it knows no other live member, or if it is a client that knows no live server.
-     */
-    private void retryJoin(long backoffMillis) {
-        List<MemberRecord> others = table.liveExcept(id);
-        long limit = Math.max(1, options.retryInterval().toMillis());
-        boolean lacksServers =
-                others.isEmpty()
-                        || !config.server() && others.stream().noneMatch(MemberRecord::server);
-        if (backoffMillis <= MAX_ISOLATED_BACKOFF_MILLIS
-                || lacksServers
-                || GossipEventLoop.now() - lastJoinAttempt >= backoffMillis) {
-            contactSeeds();
-        }
-        long delayMillis = Math.min(Math.min(backoffMillis, limit), MAX_ISOLATED_BACKOFF_MILLIS);
-        schedule(() -> retryJoin(Math.min(2 * backoffMillis, limit)), delayMillis);
-    }
-
-    private void contactSeeds() {
-        lastJoinAttempt = GossipEventLoop.now();
-        Thread.startVirtualThread(() -> {
-            List<Seed> all = seeds.seeds();
-            Set<String> joinAddresses =
-                    all.stream()
-                            .filter(Seed::isJoinAddress)
-                            .map(Seed::addressText)
-                            .collect(toSet());
-            joinResponses.keySet().retainAll(joinAddresses);
-            joinAddresses.forEach(address -> joinResponses.putIfAbsent(address, Optional.empty()));
-            protocol.accept(new ProtocolEvent.Seeds(all));
-        });
-    }
-
-    /**
-     * Returns the live member at a join address, or else the node that responded to a join request
-     * at that address. Returns null if there is neither.
-     */
-    private @Nullable MemberRecord nodeAt(String joinAddress) {
-        return table.findAt(IpAddresses.socketAddress(joinAddress))
-                .filter(MemberRecord::isLive)
-                .or(() -> joinResponses.getOrDefault(joinAddress, Optional.empty()))
-                .orElse(null);
-    }
-
     @Override
     public Set<String> joinTargets() {
-        return joinResponses.keySet().stream()
-                .map(this::nodeAt)
-                .filter(Objects::nonNull)
-                .map(MemberRecord::id)
-                .collect(toSet());
+        return joins.joinTargets();
     }
 
     @Override
     public Optional<Peer> conflictingMember() {
         return Optional.ofNullable(node.olderRival).map(MemberRecord::peer);
-    }
-
-    /**
-     * Counts the joined addresses, excluding those where a node of another datacenter responded.
-     *
-     * @return the number of successful joins, which is at least one
-     * @throws ApiException with Consul's message if all addresses belong to other datacenters
-     */
-    private int requireSameDatacenter(List<Seed> joined) {
-        List<String> errors = new ArrayList<>();
-        for (Seed seed : joined) {
-            MemberRecord responder = nodeAt(seed.addressText());
-            if (responder != null && isInOtherDatacenter(responder)) {
-                errors.add(
-                        "Failed to join %s: Member '%s' part of wrong datacenter '%s'"
-                                .formatted(
-                                        IpAddresses.shortest(seed.address().getAddress()),
-                                        responder.name(),
-                                        responder.datacenter()));
-            }
-        }
-        if (errors.size() == joined.size()) {
-            throw JoinDialer.failure(errors);
-        }
-        return joined.size() - errors.size();
-    }
-
-    private boolean isInOtherDatacenter(MemberRecord member) {
-        return !member.datacenter().equals(initialRecord.datacenter());
     }
 
     private void awaitAcceptance() throws IOException {
@@ -411,7 +307,7 @@ public final class GossipMembership implements Membership {
                     options.startJoin().isEmpty() ? List.of() : dialer.dialAll(options.startJoin());
             awaitNameCheck();
             if (!joined.isEmpty()) {
-                requireSameDatacenter(joined);
+                joins.requireSameDatacenter(joined);
             }
         } catch (ApiException e) {
             throw new IOException("failed to join: " + e.text(), e);
@@ -444,7 +340,7 @@ public final class GossipMembership implements Membership {
             }
             case ProtocolAction.Deliver delivery -> receive(delivery.message());
             case ProtocolAction.JoinResponse(String address, MemberRecord responder) -> {
-                joinResponses.replace(address, Optional.of(responder));
+                joins.onResponse(address, responder);
                 schedule(this::onChanged, 0);
             }
             case ProtocolAction.WrongDatacenter(MemberRecord member) -> {
@@ -583,23 +479,7 @@ public final class GossipMembership implements Membership {
     @Override
     public int join(List<String> addresses) {
         opened.join();
-        List<Seed> reachable = dialer.dialAll(addresses);
-        reachable.forEach(seed -> joinResponses.put(seed.addressText(), Optional.empty()));
-        protocol.accept(new ProtocolEvent.Seeds(reachable));
-        // Like Consul, wait until the joined nodes are in the member list. Stop waiting after five
-        // seconds.
-        long deadline = System.nanoTime() + JOIN_TIMEOUT_NANOS;
-        while (System.nanoTime() < deadline && !reachable.stream().allMatch(this::isJoinFinished)) {
-            LockSupport.parkNanos(20_000_000);
-        }
-        return requireSameDatacenter(reachable);
-    }
-
-    private boolean isJoinFinished(Seed seed) {
-        MemberRecord responder = nodeAt(seed.addressText());
-        return responder != null
-                && (isInOtherDatacenter(responder)
-                        || table.findByProcess(responder.process()).isPresent());
+        return joins.join(addresses);
     }
 
     @Override

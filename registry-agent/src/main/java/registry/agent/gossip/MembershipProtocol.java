@@ -1,16 +1,9 @@
 package registry.agent.gossip;
 
 import java.net.InetSocketAddress;
-import java.util.ArrayDeque;
-import java.util.Collection;
-import java.util.Deque;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -57,20 +50,6 @@ class MembershipProtocol {
     private static final long MAINTENANCE_INTERVAL_MILLIS = 1_000;
 
     /**
-     * The delay before the next seed is contacted. The first seed usually responds within this
-     * time.
-     */
-    private static final long SEED_INTERVAL_MILLIS = 300;
-
-    private static final long TABLE_RESEND_INTERVAL_MILLIS = 5_000;
-
-    /**
-     * The maximum number of joining nodes to which this node sends its full table in one {@link
-     * #TABLE_RESEND_INTERVAL_MILLIS}.
-     */
-    private static final int MAX_TABLE_RECIPIENTS = 1_024;
-
-    /**
      * The interval between attempts to contact another process that has this node's name or node
      * ID. Once the cluster has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies
      * instead.
@@ -86,15 +65,12 @@ class MembershipProtocol {
     private final FailureDetector detector;
     private final Dissemination dissemination;
     private final Displacements displacements;
+    private final JoinPacer joinPacer;
+    private final Suspicions suspicions;
 
     private boolean running;
     private long nextMaintenance = Long.MIN_VALUE;
     private long nextClaim = ProbeTarget.NEVER;
-
-    /** The seeds that have not yet been contacted in the current join attempt. */
-    private final Deque<Seed> seeds = new ArrayDeque<>();
-
-    private long nextSeed = ProbeTarget.NEVER;
 
     /** The last member that was reported to use this node's name or ID, or null if none was. */
     private @Nullable MemberRecord conflictingMember;
@@ -114,12 +90,6 @@ class MembershipProtocol {
     private List<MemberRecord> failed = List.of();
 
     /**
-     * The pending failure reports about members that this node does not probe directly. The reports
-     * are ordered by deadline.
-     */
-    private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
-
-    /**
      * The processes that were asked since the last tick to refute their failure. They are not asked
      * again before the next tick, because their responses may be in this node's backlog.
      */
@@ -127,23 +97,6 @@ class MembershipProtocol {
 
     /** The neighbors that have not yet acknowledged that this node is leaving. */
     private final Set<UUID> pendingLeaveAcks = new HashSet<>();
-
-    /** The time at which this node sent the full table to each recent recipient, by process ID. */
-    private final Map<UUID, Long> tableSentAt = new HashMap<>();
-
-    /**
-     * The time by which this node expects to have caught up on the updates that it missed while it
-     * was unreachable. It is measured in milliseconds on the protocol's clock.
-     */
-    private long caughtUpAt;
-
-    /**
-     * A pending failure report.
-     *
-     * @param due the time on the protocol's clock, in milliseconds, at which the report is applied
-     *     unless the member refutes it
-     */
-    private record Suspicion(MemberRecord failure, long due) {}
 
     MembershipProtocol(LocalNode node, NameConflictResolver nameConflict) {
         this.node = node;
@@ -153,6 +106,8 @@ class MembershipProtocol {
         this.detector = new FailureDetector(node);
         this.dissemination = new Dissemination(node, detector);
         this.displacements = new Displacements(node);
+        this.joinPacer = new JoinPacer(node, dissemination);
+        this.suspicions = new Suspicions(clock);
     }
 
     /**
@@ -168,15 +123,15 @@ class MembershipProtocol {
                     Level.WARN,
                     "gossip was stalled because this process was paused or overloaded: duration_millis=%d",
                     delay);
-            resetSuspicions();
+            suspicions.reset();
         }
         switch (event) {
             case ProtocolEvent.Tick tick -> onTick(tick.wallMillis());
             case ProtocolEvent.Backlog _ -> {
                 detector.sendHeartbeats();
-                postponeSuspicions();
+                suspicions.postpone();
             }
-            case ProtocolEvent.Seeds found -> startJoinAttempt(found.seeds());
+            case ProtocolEvent.Seeds found -> joinPacer.startAttempt(found.seeds());
             case ProtocolEvent.Started _ -> onStarted();
             case ProtocolEvent.Packet packet -> onDatagram(packet.datagram(), packet.from());
             case ProtocolEvent.Ping ping -> onPing(ping.from(), ping.wantsAck());
@@ -219,8 +174,8 @@ class MembershipProtocol {
             running = true;
             announce();
         }
-        if (now >= nextSeed) {
-            contactNextSeed();
+        if (now >= joinPacer.nextSeedAt()) {
+            joinPacer.contactNextSeed(failed);
         }
         if (now >= nextMaintenance) {
             nextMaintenance = now + MAINTENANCE_INTERVAL_MILLIS;
@@ -230,8 +185,8 @@ class MembershipProtocol {
         if (now >= nextClaim) {
             claimName();
         }
-        while (!suspicions.isEmpty() && now >= suspicions.firstEntry().getValue().due()) {
-            apply(suspicions.pollFirstEntry().getValue().failure(), null, false);
+        while (now >= suspicions.nextDeadline()) {
+            apply(suspicions.removeFirst(), null, false);
         }
         detector.tick().forEach(this::onFailure);
     }
@@ -258,10 +213,8 @@ class MembershipProtocol {
 
     private long nextDeadline() {
         long next = Math.min(detector.wakeAt(), dissemination.nextFlushAt());
-        next = Math.min(next, Math.min(nextSeed, nextClaim));
-        return suspicions.isEmpty()
-                ? next
-                : Math.min(next, suspicions.firstEntry().getValue().due());
+        next = Math.min(next, Math.min(joinPacer.nextSeedAt(), nextClaim));
+        return Math.min(next, suspicions.nextDeadline());
     }
 
     long time() {
@@ -270,44 +223,8 @@ class MembershipProtocol {
 
     // Joining and leaving
 
-    private void startJoinAttempt(Collection<Seed> addresses) {
-        seeds.clear();
-        seeds.addAll(node.sample(addresses.size(), addresses, any -> true));
-        nextSeed = Math.min(clock.now(), nextSeed);
-    }
-
-    /**
-     * Contacts the next seed, skipping addresses at which a live member is known.
-     *
-     * <p>This node requests the seed's full member table only if it knows no other live member.
-     * Otherwise, the two nodes compare digests of their tables. This protects an overloaded server,
-     * which would otherwise have to send its full table to every node that has marked the server as
-     * failed.
-     */
-    private void contactNextSeed() {
-        boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
-        Set<InetSocketAddress> live = table.liveAddresses();
-        seeds.removeIf(seed -> live.contains(seed.address()) || !isAlone && isReconnected(seed));
-        nextSeed = seeds.isEmpty() ? ProbeTarget.NEVER : clock.now() + SEED_INTERVAL_MILLIS;
-        Seed seed = seeds.poll();
-        if (seed != null) {
-            dissemination.contact(seed, isAlone);
-        }
-    }
-
     private boolean isLivePeer(MemberRecord member) {
         return member.isLive() && !member.process().equals(node.id());
-    }
-
-    /**
-     * Returns whether a seed has the node ID and address of a failed member. Such a seed can be
-     * skipped, because {@link #reconnect} contacts failed members.
-     */
-    private boolean isReconnected(Seed seed) {
-        return failed.stream()
-                .anyMatch(member ->
-                        member.id().equals(seed.nodeId())
-                                && seed.address().equals(member.socketAddress()));
     }
 
     /**
@@ -436,9 +353,9 @@ class MembershipProtocol {
      * record, so that the process can refute that state.
      */
     private void onAlive(UUID process) {
-        Suspicion cleared = suspicions.remove(process);
+        MemberRecord cleared = suspicions.remove(process);
         if (cleared != null) {
-            log.debug("suspect member responded: node={}", cleared.failure().name());
+            log.debug("suspect member responded: node={}", cleared.name());
         }
         MemberRecord member = table.findByProcess(process).orElse(null);
         boolean hasReconnected = detector.onAlive(process);
@@ -554,7 +471,7 @@ class MembershipProtocol {
         if (record.state() != State.STARTING) {
             storeSenderRecord(record);
         }
-        if (wantsTable && tryAcquireTableSend(record.process())) {
+        if (wantsTable && joinPacer.tryAcquireTableSend(record.process())) {
             dissemination.compare(record, 1, table.all());
         }
     }
@@ -582,17 +499,6 @@ class MembershipProtocol {
                 && stored.process().equals(sent.process())
                 && !stored.equals(sent)
                 && !MemberTable.supersedes(sent, stored);
-    }
-
-    /**
-     * Returns whether the full table may be sent to a joining node now. If so, records the time, so
-     * that the same node is not sent the table again for five seconds. The rate limit is needed
-     * because a node may repeat its request before the table arrives.
-     */
-    private boolean tryAcquireTableSend(UUID newcomer) {
-        tableSentAt.values().removeIf(when -> clock.now() - when > TABLE_RESEND_INTERVAL_MILLIS);
-        return tableSentAt.size() < MAX_TABLE_RECIPIENTS
-                && tableSentAt.putIfAbsent(newcomer, clock.now()) == null;
     }
 
     // Suspicion, refutation and confirmation
@@ -660,17 +566,12 @@ class MembershipProtocol {
             apply(update, from, true);
         } else if (isServer() || detector.isNeighbor(update.process())) {
             suspect(known, update);
-        } else {
-            long since = Math.max(clock.now(), caughtUpAt);
-            var suspicion =
-                    new Suspicion(update, since + FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS);
-            if (suspicions.putIfAbsent(update.process(), suspicion) == null) {
-                log.debug(
-                        "marking member as suspect after a gossip report: node={} reported_state={}",
-                        update.name(),
-                        update.state());
-                dissemination.enqueue(update, from, false);
-            }
+        } else if (suspicions.add(update)) {
+            log.debug(
+                    "marking member as suspect after a gossip report: node={} reported_state={}",
+                    update.name(),
+                    update.state());
+            dissemination.enqueue(update, from, false);
         }
     }
 
@@ -703,23 +604,6 @@ class MembershipProtocol {
 
     private void requestRefutation(MemberRecord failure) {
         dissemination.send(failure, List.of(failure));
-    }
-
-    /**
-     * Discards the pending failure reports, and gives members more time to refute new ones. This
-     * method is called after this node was stalled, or has refuted incorrect gossip about itself.
-     * The node may have missed other members' refutations and needs time to catch up.
-     */
-    private void resetSuspicions() {
-        suspicions.clear();
-        caughtUpAt = clock.now() + 2 * Dissemination.COMPARE_INTERVAL_MILLIS;
-    }
-
-    /** Restarts the wait for refutations, because they may be in this node's backlog. */
-    private void postponeSuspicions() {
-        long earliest = clock.now() + FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS;
-        suspicions.replaceAll((_, suspicion) ->
-                new Suspicion(suspicion.failure(), Math.max(suspicion.due(), earliest)));
     }
 
     /**
@@ -795,7 +679,7 @@ class MembershipProtocol {
                         update.incarnation(),
                         update.version());
                 announce();
-                resetSuspicions();
+                suspicions.reset();
             }
         } else {
             // The record may be stale, because the process that it describes may have exited
