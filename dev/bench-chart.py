@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws docs/pictures/benchmarks.svg from the summary table in docs/reference/benchmarks.md.
+"""Draws docs/pictures/benchmarks.svg from the single-server table in docs/reference/benchmarks.md.
 
 Each bar shows the ratio of registry's result to Consul's on a logarithmic axis. A bar points to the right if registry's
 result is better.
@@ -44,7 +44,7 @@ def bar(y, name, ratio, better):
 
 def main():
     with open(f'{DOCS}/reference/benchmarks.md', encoding='utf-8') as page:
-        rows = SUMMARY_ROW.findall(page.read())
+        rows = SUMMARY_ROW.findall(page.read().partition('### Clusters')[0])
     with open(f'{DOCS}/pictures/benchmarks.svg', 'w', encoding='utf-8') as chart:
         chart.write(HEADER.format(width=WIDTH, height=TOP + len(rows) * ROW_HEIGHT, axis=AXIS_X))
         chart.writelines(bar(TOP + i * ROW_HEIGHT, *row) for i, row in enumerate(rows))

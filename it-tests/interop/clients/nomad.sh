@@ -65,6 +65,11 @@ job "greeter" {
         destination = "local/index.html"
         change_mode = "noop"
       }
+      template {
+        data        = "instances:{{ range service \"nomad-listed\" }} {{ .Address }}:{{ .Port }}{{ end }}."
+        destination = "local/instances.txt"
+        change_mode = "noop"
+      }
       resources {
         cpu    = 10
         memory = 50
@@ -79,7 +84,7 @@ start "$DIR/traefik.log" env CONSUL_HTTP_TOKEN="$CLIENT_TOKEN" "$2" --entrypoint
     --providers.consul.endpoints="$CONSUL_HTTP_ADDR" --providers.consul.token="$CLIENT_TOKEN"
 start "$DIR/nomad.log" "$NOMAD" agent -config "$DIR/agent.hcl"
 export NOMAD_ADDR=http://127.0.0.1:$HTTP
-page() { curl -s -H "Host: $1.test" "http://127.0.0.1:$WEB/"; }
+page() { curl -s -H "Host: $1.test" "http://127.0.0.1:$WEB/${2-}"; }
 
 wait_for_output ready "$NOMAD" node status
 put kv/nomad/greeting hello
@@ -87,6 +92,12 @@ put kv/nomad/greeting hello
 wait_for_output hello page greeter
 put kv/nomad/greeting goodbye
 wait_for_output goodbye page greeter
+# Nomad renders templates with consul-template, which it embeds as a library.
+put agent/service/register '{"Name": "nomad-listed", "Address": "10.0.0.1", "Port": 80}'
+wait_for_output "instances: 10.0.0.1:80." page greeter instances.txt
+put "agent/service/maintenance/nomad-listed?enable=true"
+wait_for_output "instances:." page greeter instances.txt
+put agent/service/deregister/nomad-listed
 PORT=$(get "health/service/nomad-greeter?passing" | sed 's/.*"Port":\([0-9]*\),.*/\1/')
 put kv/traefik/http/routers/keys/rule 'Host(`keys.test`)'
 put kv/traefik/http/routers/keys/service keys
@@ -98,4 +109,4 @@ wait_for_output "[]" get catalog/service/nomad-greeter
 # When it runs as root, Nomad mounts directories for the job. Garbage collection unmounts them.
 "$NOMAD" system gc
 wait_for_output empty find "$DIR/data/alloc" -maxdepth 0 -empty -printf empty
-echo "job registration, key templates and their updates, routing by Traefik, deregistration on stop"
+echo "job registration, key and service templates and their updates, routing by Traefik, deregistration on stop"
