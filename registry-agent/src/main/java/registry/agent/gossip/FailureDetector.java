@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -321,15 +322,29 @@ class FailureDetector {
 
     /**
      * Selects the members that will ping a suspect on behalf of this node. The members are chosen
-     * from the suspect's neighbors, excluding this node. If this node is not a neighbor of the
-     * suspect, at most two members are selected, because several nodes are already probing the
-     * suspect.
+     * from the suspect's neighbors, excluding this node.
+     *
+     * <p>If this node is not a neighbor of the suspect, at most two members are selected, because
+     * several nodes are already probing the suspect. Otherwise, one random other member is added,
+     * in case the suspect's other neighbors are all down.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
-        return node.sample(
-                peer.isNeighbor ? Neighbors.MAX_FULL_MESH_SIZE : 2,
-                Neighbors.of(peer.id, node.table.all()).all().values(),
-                prober -> !prober.process().equals(node.id()));
+        List<MemberRecord> others = node.table.liveExcept(peer.id);
+        Map<UUID, MemberRecord> neighbors = Neighbors.of(peer.id, others).all();
+        others.removeIf(member -> member.process().equals(node.id()));
+        Predicate<MemberRecord> isNeighbor = member -> neighbors.containsKey(member.process());
+        if (!peer.isNeighbor) {
+            return node.sample(2, others, isNeighbor);
+        }
+        List<MemberRecord> probers = new ArrayList<>(node.sample(1, others, isNeighbor.negate()));
+        others.stream().filter(isNeighbor).forEach(probers::add);
+        return probers;
+    }
+
+    /** Sends a single UDP ping to a member, without monitoring the member. */
+    void pingOnce(MemberRecord member) {
+        UUID process = member.process();
+        send(Kind.PING, node.id(), process, process, localAddress, member.socketAddress());
     }
 
     /** Returns whether a process has been silent for too long or is known to have exited. */

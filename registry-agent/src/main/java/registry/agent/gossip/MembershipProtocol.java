@@ -33,8 +33,9 @@ import registry.rpc.membership.MembershipView.State;
  *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
  *       gossips the update. The member's neighbors also notify the servers directly.
  *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the
- *       member's neighbors probe the member themselves. Other nodes forward the update and wait
- *       briefly for a refutation. Suspicion is local and is not a state in the member record.
+ *       member's neighbors probe the member themselves. Other nodes forward the update, wait
+ *       briefly for a refutation, and ping the member once if none arrives. Suspicion is local and
+ *       is not a state in the member record.
  *   <li><b>Refute.</b> A member that learns that it was reported as failed announces a newer
  *       version of its record, which overrides the report everywhere.
  *   <li><b>Confirm.</b> Without a refutation, the member becomes FAILED, or LEFT if it was leaving.
@@ -185,9 +186,10 @@ class MembershipProtocol {
         if (now >= nextClaim) {
             claimName();
         }
-        while (now >= suspicions.nextDeadline()) {
-            apply(suspicions.removeFirst(), null, false);
-        }
+        suspicions.tick(
+                // Ping the stored address, because the address in a report could be forged.
+                failure -> table.findByProcess(failure.process()).ifPresent(detector::pingOnce),
+                failure -> apply(failure, null, false));
         detector.tick().forEach(this::onFailure);
     }
 
@@ -353,8 +355,14 @@ class MembershipProtocol {
      * record, so that the process can refute that state.
      */
     private void onAlive(UUID process) {
+        boolean wasPinged = suspicions.wasPinged(process);
         MemberRecord cleared = suspicions.remove(process);
         if (cleared != null) {
+            if (wasPinged) {
+                // No refutation has arrived, so the member may not have received the report.
+                table.findByProcess(process)
+                        .ifPresent(suspect -> dissemination.send(suspect, List.of(cleared)));
+            }
             log.debug("suspect member responded: node={}", cleared.name());
         }
         MemberRecord member = table.findByProcess(process).orElse(null);
@@ -543,7 +551,8 @@ class MembershipProtocol {
      * to refute the report.
      *
      * <p>Only servers and the suspect's neighbors probe the suspect, because a busy member could
-     * not respond to probes from hundreds of nodes. All other nodes wait for a refutation.
+     * not respond to probes from hundreds of nodes. All other nodes wait for a refutation; see
+     * {@link Suspicions}.
      */
     private void onUpdate(MemberRecord update, UUID from) {
         if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {

@@ -1,22 +1,32 @@
 package registry.agent.gossip;
 
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.SequencedMap;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The pending failure reports about members that this node does not probe directly. A report is
- * applied at its deadline, unless the member refutes it first. All times are in milliseconds on the
- * {@link LocalClock}. This class is not thread-safe.
+ * applied at its deadline, unless the member refutes it first. Shortly before the deadline, the
+ * member is pinged once. Normally its neighbors pass the report on to it, but they may all be down.
+ * All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 final class Suspicions {
     private static final long TIMEOUT_MILLIS = FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS;
 
+    /** The time between the ping and the deadline. */
+    private static final long PING_TIMEOUT_MILLIS = 300;
+
     private final LocalClock clock;
 
-    /** The reports by process ID, ordered by deadline. */
+    /** The reports about members that have not been pinged yet, ordered by deadline. */
     private final SequencedMap<UUID, Suspicion> pending = new LinkedHashMap<>();
+
+    /** The reports about members that have been pinged, ordered by deadline. */
+    private final SequencedMap<UUID, Suspicion> pinged = new LinkedHashMap<>();
 
     /**
      * The time by which this node expects to have caught up on the updates that it missed while it
@@ -33,23 +43,51 @@ final class Suspicions {
     /** Adds a report, and returns whether the member was not already a suspect. */
     boolean add(MemberRecord failure) {
         long deadline = Math.max(clock.now(), caughtUpAt) + TIMEOUT_MILLIS;
-        return pending.putIfAbsent(failure.process(), new Suspicion(failure, deadline)) == null;
+        return !pinged.containsKey(failure.process())
+                && pending.putIfAbsent(failure.process(), new Suspicion(failure, deadline)) == null;
+    }
+
+    /** Returns whether a report about the process is pending and the process has been pinged. */
+    boolean wasPinged(UUID process) {
+        return pinged.containsKey(process);
     }
 
     /** Removes and returns the report about a process, or returns null if there is none. */
     @Nullable MemberRecord remove(UUID process) {
-        Suspicion removed = pending.remove(process);
+        Suspicion removed = (wasPinged(process) ? pinged : pending).remove(process);
         return removed == null ? null : removed.failure();
     }
 
-    /** Returns the earliest deadline, or {@link ProbeTarget#NEVER} if no report is pending. */
+    /** Returns the time at which {@link #tick} is due, or {@link ProbeTarget#NEVER}. */
     long nextDeadline() {
-        return pending.isEmpty() ? ProbeTarget.NEVER : pending.firstEntry().getValue().deadline();
+        return Math.min(nextPingAt(), nextExpiryAt());
     }
 
-    /** Removes and returns the report with the earliest deadline. A report must be pending. */
-    MemberRecord removeFirst() {
-        return pending.pollFirstEntry().getValue().failure();
+    private long nextPingAt() {
+        return pending.isEmpty()
+                ? ProbeTarget.NEVER
+                : pending.firstEntry().getValue().deadline() - PING_TIMEOUT_MILLIS;
+    }
+
+    private long nextExpiryAt() {
+        return pinged.isEmpty() ? ProbeTarget.NEVER : pinged.firstEntry().getValue().deadline();
+    }
+
+    /**
+     * Processes the reports that are due.
+     *
+     * @param ping receives each report whose member must be pinged now
+     * @param apply receives each report that has reached its deadline, after its removal
+     */
+    void tick(Consumer<MemberRecord> ping, Consumer<MemberRecord> apply) {
+        while (clock.now() >= nextPingAt()) {
+            Suspicion suspicion = pending.pollFirstEntry().getValue();
+            pinged.put(suspicion.failure().process(), suspicion);
+            ping.accept(suspicion.failure());
+        }
+        while (clock.now() >= nextExpiryAt()) {
+            apply.accept(pinged.pollFirstEntry().getValue().failure());
+        }
     }
 
     /**
@@ -59,13 +97,16 @@ final class Suspicions {
      */
     void reset() {
         pending.clear();
+        pinged.clear();
         caughtUpAt = clock.now() + 2 * Dissemination.COMPARE_INTERVAL_MILLIS;
     }
 
     /** Restarts the wait for refutations, because they may be in this node's backlog. */
     void postpone() {
         long earliest = clock.now() + TIMEOUT_MILLIS;
-        pending.replaceAll((_, suspicion) ->
-                new Suspicion(suspicion.failure(), Math.max(suspicion.deadline(), earliest)));
+        for (Map<UUID, Suspicion> reports : List.of(pending, pinged)) {
+            reports.replaceAll((_, suspicion) ->
+                    new Suspicion(suspicion.failure(), Math.max(suspicion.deadline(), earliest)));
+        }
     }
 }

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests of the membership protocol in a simulated cluster. {@link Scenario} describes the format of
@@ -55,6 +56,16 @@ class SimulationTest {
         for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
             check(seed, RandomPlan.of(seed, seed % 30 == 0));
         }
+    }
+
+    /**
+     * In these plans, a live member is suspected while its other neighbors are down or frozen, so
+     * they can neither probe the member nor pass a failure report on to it.
+     */
+    @ParameterizedTest
+    @ValueSource(longs = {1798290207, 1798296161, 1798296696})
+    void memberWhoseNeighborsAreDownIsNotMarkedAsFailed(long seed) throws IOException {
+        check(seed, RandomPlan.of(seed, seed % 3 == 0));
     }
 
     /** A node that is unreachable for less than five seconds must not be marked as failed. */
