@@ -31,10 +31,11 @@ import registry.rpc.membership.MembershipView.State;
  *   <li>Each node sends a UDP heartbeat to its neighbors every 800 ms. Any message from a process
  *       counts as a sign of life.
  *   <li>A suspect is probed every 200 ms with a UDP ping. Every 600 ms, this node also sends a TCP
- *       ping, in case UDP is blocked, and requests the suspect's other neighbors to ping it (an
- *       indirect probe), in case only the direct path is broken. Indirect probes are less frequent
- *       because each one costs about 25 datagrams, which would add to the load that often causes
- *       the silence.
+ *       ping, in case UDP is blocked, and requests other members to ping the suspect (an indirect
+ *       probe), in case only the direct path is broken. An indirect probe of a neighbor costs up to
+ *       30 datagrams, so more frequent probes would add to the load that often causes the silence.
+ *       A suspect that is not a neighbor is probed indirectly every 200 ms, through at most two
+ *       members.
  *   <li>A suspect fails after 6.2 seconds of silence, so that an outage of up to five seconds is
  *       tolerated.
  *   <li>If the suspect's host refuses connections, the agent may be restarting, so the timeout is
@@ -321,12 +322,10 @@ class FailureDetector {
     }
 
     /**
-     * Selects the members that will ping a suspect on behalf of this node. The members are chosen
-     * from the suspect's neighbors, excluding this node.
-     *
-     * <p>If this node is not a neighbor of the suspect, at most two members are selected, because
-     * several nodes are already probing the suspect. Otherwise, one random other member is added,
-     * in case the suspect's other neighbors are all down.
+     * Selects the members that will ping a suspect on behalf of this node. If this node is a
+     * neighbor of the suspect, selects the suspect's other neighbors, plus one random non-neighbor
+     * in case those neighbors are all down. Otherwise, selects at most two of the suspect's
+     * neighbors, because several nodes are already probing the suspect.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
         List<MemberRecord> others = node.table.liveExcept(peer.id);

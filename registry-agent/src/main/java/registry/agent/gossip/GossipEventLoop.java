@@ -39,8 +39,8 @@ final class GossipEventLoop extends Protocol {
     private static final int EVENT_OVERHEAD_BYTES = 256;
 
     /**
-     * The maximum number of datagrams that overtake each other event. The limit keeps a flood of
-     * datagrams from starving those events.
+     * The maximum number of datagrams that are processed between two events from {@link #tasks}.
+     * The limit keeps a flood of datagrams from starving those events.
      */
     private static final int MAX_DATAGRAMS_PER_TASK = 32;
 
@@ -143,10 +143,6 @@ final class GossipEventLoop extends Protocol {
         processDatagrams(Integer.MAX_VALUE);
         while (processNext(tasks, batchStart)) {
             processDatagrams(MAX_DATAGRAMS_PER_TASK);
-            if (now() - lastHeartbeatAt > MAX_HEARTBEAT_GAP_MILLIS) {
-                lastHeartbeatAt = now();
-                step(membership.time(), new ProtocolEvent.Backlog());
-            }
         }
         long durationMillis = now() - batchStart;
         if (durationMillis > FailureDetector.SUSPECT_TIMEOUT_MILLIS) {
@@ -177,6 +173,10 @@ final class GossipEventLoop extends Protocol {
         queue.remove();
         step(Math.max(membership.time(), task.arrived()), task.input());
         queueSpace.release(task.bytes());
+        if (now() - lastHeartbeatAt > MAX_HEARTBEAT_GAP_MILLIS) {
+            lastHeartbeatAt = now();
+            step(membership.time(), new ProtocolEvent.Backlog());
+        }
         return true;
     }
 

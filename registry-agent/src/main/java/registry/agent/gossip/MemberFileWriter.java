@@ -23,11 +23,17 @@ final class MemberFileWriter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(MemberFileWriter.class);
 
     /**
-     * The delay between a change and the write, per member. A small cluster saves its members
-     * almost immediately. A large cluster changes more often and depends less on any one address,
-     * so it combines more changes into one write.
+     * The delay between a change and the write, per member. A small cluster saves its members after
+     * about a second. A large cluster changes more often and depends less on any one address, so it
+     * combines more changes into one write.
      */
     private static final long DELAY_PER_MEMBER_MILLIS = 100;
+
+    /**
+     * The minimum delay. If this node loses its network, its neighbors time out within this period
+     * of each other. A shorter delay would save a list with only some of them.
+     */
+    private static final long MIN_DELAY_MILLIS = 1_200;
 
     private static final long MAX_DELAY_MILLIS = 8_000;
     private static final long THREAD_IDLE_TIMEOUT_MILLIS = 30_000;
@@ -54,7 +60,11 @@ final class MemberFileWriter implements AutoCloseable {
 
     /** Schedules a write unless one is already scheduled. Does not block. */
     void onChange() {
-        scheduleSave(Math.min(DELAY_PER_MEMBER_MILLIS * table.peers().size(), MAX_DELAY_MILLIS));
+        scheduleSave(
+                Math.clamp(
+                        DELAY_PER_MEMBER_MILLIS * table.peers().size(),
+                        MIN_DELAY_MILLIS,
+                        MAX_DELAY_MILLIS));
     }
 
     private void scheduleSave(long delayMillis) {

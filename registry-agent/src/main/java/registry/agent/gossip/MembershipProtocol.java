@@ -359,6 +359,7 @@ class MembershipProtocol {
         MemberRecord cleared = suspicions.remove(process);
         if (cleared != null) {
             if (wasPinged) {
+                suspicions.markDisproved(cleared);
                 // No refutation has arrived, so the member may not have received the report.
                 table.findByProcess(process)
                         .ifPresent(suspect -> dissemination.send(suspect, List.of(cleared)));
@@ -550,9 +551,9 @@ class MembershipProtocol {
      * failed or left is not applied immediately. Instead, the member becomes a suspect and has time
      * to refute the report.
      *
-     * <p>Only servers and the suspect's neighbors probe the suspect, because a busy member could
-     * not respond to probes from hundreds of nodes. All other nodes wait for a refutation; see
-     * {@link Suspicions}.
+     * <p>Only servers and the suspect's neighbors probe the suspect repeatedly, because a busy
+     * member could not respond to that many probes from hundreds of nodes. All other nodes wait for
+     * a refutation and ping the suspect only once; see {@link Suspicions}.
      */
     private void onUpdate(MemberRecord update, UUID from) {
         if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {
@@ -580,7 +581,9 @@ class MembershipProtocol {
                     "marking member as suspect after a gossip report: node={} reported_state={}",
                     update.name(),
                     update.state());
-            dissemination.enqueue(update, from, false);
+            if (!suspicions.isDisproved(update)) {
+                dissemination.enqueue(update, from, false);
+            }
         }
     }
 

@@ -7,18 +7,22 @@ import java.util.SequencedMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import registry.common.util.LruMap;
 
 /**
  * The pending failure reports about members that this node does not probe directly. A report is
- * applied at its deadline, unless the member refutes it first. Shortly before the deadline, the
- * member is pinged once. Normally its neighbors pass the report on to it, but they may all be down.
- * All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
+ * applied at its deadline, unless the member refutes it or sends this node a message first. Shortly
+ * before the deadline, this node pings the member once. The ping is needed because a member
+ * normally learns of a report from its neighbors, which may all be down. All times are in
+ * milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 final class Suspicions {
     private static final long TIMEOUT_MILLIS = FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS;
 
     /** The time between the ping and the deadline. */
     private static final long PING_TIMEOUT_MILLIS = 300;
+
+    private static final int MAX_DISPROVED_REPORTS = 256;
 
     private final LocalClock clock;
 
@@ -27,6 +31,12 @@ final class Suspicions {
 
     /** The reports about members that have been pinged, ordered by deadline. */
     private final SequencedMap<UUID, Suspicion> pinged = new LinkedHashMap<>();
+
+    /**
+     * The last report about each process that was dropped because the process responded to the
+     * ping.
+     */
+    private final Map<UUID, MemberRecord> disproved = new LruMap<>(MAX_DISPROVED_REPORTS);
 
     /**
      * The time by which this node expects to have caught up on the updates that it missed while it
@@ -40,7 +50,9 @@ final class Suspicions {
         this.clock = clock;
     }
 
-    /** Adds a report, and returns whether the member was not already a suspect. */
+    /**
+     * Adds a report and returns true, or returns false if a report about the process is pending.
+     */
     boolean add(MemberRecord failure) {
         long deadline = Math.max(clock.now(), caughtUpAt) + TIMEOUT_MILLIS;
         return !pinged.containsKey(failure.process())
@@ -50,6 +62,20 @@ final class Suspicions {
     /** Returns whether a report about the process is pending and the process has been pinged. */
     boolean wasPinged(UUID process) {
         return pinged.containsKey(process);
+    }
+
+    /** Records that a member has responded to the ping that this report caused. */
+    void markDisproved(MemberRecord failure) {
+        disproved.put(failure.process(), failure);
+    }
+
+    /**
+     * Returns whether a report is no newer than one that a ping has disproved. Forwarding such a
+     * report again would keep it circulating until the member's refutation arrives.
+     */
+    boolean isDisproved(MemberRecord failure) {
+        MemberRecord earlier = disproved.get(failure.process());
+        return earlier != null && !MemberTable.supersedes(failure, earlier);
     }
 
     /** Removes and returns the report about a process, or returns null if there is none. */
