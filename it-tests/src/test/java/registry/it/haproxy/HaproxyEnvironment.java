@@ -528,7 +528,8 @@ final class HaproxyEnvironment implements AutoCloseable {
 
     /**
      * Waits up to 90 seconds for a condition. The polling interval starts at about a millisecond
-     * and grows by 20% with each poll.
+     * and grows by 20% with each poll, up to 100 ms. The interval limits the precision of the
+     * benchmarks.
      */
     static void await(Callable<Boolean> condition) {
         Awaitility.await()
@@ -536,9 +537,13 @@ final class HaproxyEnvironment implements AutoCloseable {
                 .pollDelay(Duration.ZERO)
                 .pollInterval(
                         IterativePollInterval.iterative(
-                                last -> last.multipliedBy(6).dividedBy(5), Duration.ofMillis(1)))
+                                HaproxyEnvironment::nextPollInterval, Duration.ofMillis(1)))
                 .atMost(TIMEOUT)
                 .until(condition);
+    }
+
+    private static Duration nextPollInterval(Duration last) {
+        return Duration.ofNanos(Math.min(last.toNanos() * 6 / 5, Duration.ofMillis(100).toNanos()));
     }
 
     static void kill(Process process) {
