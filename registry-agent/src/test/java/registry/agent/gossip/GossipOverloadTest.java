@@ -1,6 +1,5 @@
 package registry.agent.gossip;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -16,7 +15,6 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -83,7 +81,12 @@ class GossipOverloadTest {
     private void handleSlowly(ProtocolAction.ForAgent action) {
         if (action instanceof ProtocolAction.Changed) {
             processed.incrementAndGet();
-            LockSupport.parkNanos(MILLISECONDS.toNanos(EVENT_MILLIS));
+            try {
+                // Parking would not work here, because every new event unparks this thread.
+                Thread.sleep(EVENT_MILLIS);
+            } catch (InterruptedException stopping) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 
