@@ -165,7 +165,8 @@ final class JoinCoordinator {
     }
 
     /**
-     * Counts the joined addresses, excluding those where a node of another datacenter responded.
+     * Counts the joined addresses. An address does not count if a node of another datacenter
+     * responded there.
      *
      * @return the number of successful joins, which is at least one
      * @throws ApiException with Consul's message if all addresses belong to other datacenters

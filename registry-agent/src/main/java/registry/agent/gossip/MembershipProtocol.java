@@ -225,10 +225,6 @@ class MembershipProtocol {
 
     // Joining and leaving
 
-    private boolean isLivePeer(MemberRecord member) {
-        return member.isLive() && !member.process().equals(node.id());
-    }
-
     /**
      * Announces this node. The servers are notified directly, because they need this node's record
      * to authorize its requests.
@@ -238,9 +234,7 @@ class MembershipProtocol {
         node.markStarted();
         announce();
         List<MemberRecord> servers =
-                table.all().stream()
-                        .filter(member -> member.server() && isLivePeer(member))
-                        .toList();
+                table.liveExcept(node.id()).stream().filter(MemberRecord::server).toList();
         servers.forEach(server -> dissemination.send(server, List.of()));
         awaitsServerAck = !servers.isEmpty();
         if (!awaitsServerAck) {
@@ -355,18 +349,17 @@ class MembershipProtocol {
      * record, so that the process can refute that state.
      */
     private void onAlive(UUID process) {
+        MemberRecord member = table.findByProcess(process).orElse(null);
         boolean wasPinged = suspicions.wasPinged(process);
         MemberRecord cleared = suspicions.remove(process);
         if (cleared != null) {
             if (wasPinged) {
                 suspicions.markDisproved(cleared);
                 // No refutation has arrived, so the member may not have received the report.
-                table.findByProcess(process)
-                        .ifPresent(suspect -> dissemination.send(suspect, List.of(cleared)));
+                dissemination.send(member, List.of(cleared));
             }
             log.debug("suspect member responded: node={}", cleared.name());
         }
-        MemberRecord member = table.findByProcess(process).orElse(null);
         boolean hasReconnected = detector.onAlive(process);
         if (member != null && !member.isLive()) {
             if (notifiedSinceTick.add(process)) {
