@@ -193,8 +193,8 @@ public final class RegistryClient implements AutoCloseable {
                     throw e;
                 } catch (IOException e) {
                     // The agent may have closed the idle connection, so retry on a new one if that
-                    // is safe.
-                    if (!isRetryable) {
+                    // is safe. An interrupt also closes the connection, but cancels the request.
+                    if (!isRetryable || Thread.currentThread().isInterrupted()) {
                         throw e;
                     }
                 }

@@ -15,12 +15,14 @@ import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 
 final class RegistryClientTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
+    private static final String RESPONSE = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none";
 
     /**
      * A PUT must not be retried if the connection closes before the response. Otherwise a
@@ -81,6 +83,38 @@ final class RegistryClientTest {
         }
     }
 
+    /**
+     * An interrupt closes the socket of a virtual thread, which must not be mistaken for the agent
+     * closing a pooled connection.
+     */
+    @Test
+    void doesNotRetryReadWhenInterrupted() throws Exception {
+        try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
+                var client =
+                        new RegistryClient(
+                                URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+            var reads =
+                    new FutureTask<>(
+                            () -> {
+                                client.get("/v1/kv/a", Duration.ofMinutes(1));
+                                return client.get("/v1/kv/a?index=1", Duration.ofMinutes(1));
+                            });
+            Thread caller = Thread.startVirtualThread(reads);
+            try (Socket connection = server.accept()) {
+                assertThat(connection.getInputStream().read(new byte[4_096])).isPositive();
+                connection.getOutputStream().write(RESPONSE.getBytes(UTF_8));
+                assertThat(connection.getInputStream().read(new byte[4_096])).isPositive();
+                caller.interrupt();
+                assertThatThrownBy(reads::get).hasCauseInstanceOf(InterruptedException.class);
+            }
+            // Connections are accepted in order, so a retry would be accepted before this one.
+            try (var marker = new Socket(server.getInetAddress(), server.getLocalPort());
+                    Socket accepted = server.accept()) {
+                assertThat(accepted.getPort()).isEqualTo(marker.getLocalPort());
+            }
+        }
+    }
+
     @Test
     void doesNotRetryDeleteWhenPooledConnectionFails() throws Exception {
         assertNotRetried(client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], TIMEOUT));
@@ -128,11 +162,7 @@ final class RegistryClientTest {
         while (true) {
             try (Socket connection = server.accept()) {
                 if (connection.getInputStream().read(new byte[4_096]) > 0) {
-                    connection
-                            .getOutputStream()
-                            .write(
-                                    "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none"
-                                            .getBytes(UTF_8));
+                    connection.getOutputStream().write(RESPONSE.getBytes(UTF_8));
                 }
             } catch (IOException closed) {
                 return;
