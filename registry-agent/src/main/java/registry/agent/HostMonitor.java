@@ -65,6 +65,10 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
                                         .ifPresent(text ->
                                                 warnings.put(
                                                         "datacenter", "retry_join_wan: " + text));
+                                if (Thread.currentThread().isInterrupted()) {
+                                    // An interrupted network probe reports a false failure.
+                                    return;
+                                }
                                 if (!warnings.equals(before)) {
                                     warnings.values().forEach(log::warn);
                                     listener.accept(warnings);

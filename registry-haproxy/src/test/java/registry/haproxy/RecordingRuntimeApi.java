@@ -1,5 +1,7 @@
 package registry.haproxy;
 
+import java.io.IOException;
+import java.nio.channels.ClosedByInterruptException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -34,7 +36,11 @@ public final class RecordingRuntimeApi implements RuntimeApi {
     }
 
     @Override
-    public Session connect() {
+    public Session connect() throws IOException {
+        if (Thread.currentThread().isInterrupted()) {
+            // A Unix socket channel fails in the same way.
+            throw new ClosedByInterruptException();
+        }
         return this::handle;
     }
 

@@ -245,6 +245,10 @@ final class CatalogSync implements AutoCloseable {
                     pushAll(fullSync ? beginFullSync() : groups, this::push);
                     log.debug("anti-entropy sync completed: type={}", type);
                 } catch (RuntimeException e) {
+                    if (closed) {
+                        // The pushes failed because close() interrupted them.
+                        return;
+                    }
                     reportFailure(e);
                     log.debug(
                             "anti-entropy waiting to retry: delay_ms={} error=\"{}\"",

@@ -122,6 +122,11 @@ public final class WatchRunner implements AutoCloseable {
         try {
             handler.handle(index, result);
         } catch (IOException e) {
+            if (Thread.interrupted()) {
+                // Stopping the watch closed the handler's connection. The result must not be
+                // recorded as handled, so that it is delivered again after a restart.
+                throw new InterruptedException();
+            }
             log.error(
                     "Failed to run watch handler: type={} error=\"{}\"",
                     definition.type(),

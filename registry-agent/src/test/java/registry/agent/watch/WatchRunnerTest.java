@@ -7,6 +7,9 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -138,6 +141,30 @@ class WatchRunnerTest {
         await().untilAsserted(() -> assertThat(text("b")).isEqualTo("1\n{}\n1\n{}\n"));
         agent.set(2, 200, "{\"x\": []}");
         await().untilAsserted(() -> assertThat(text("a")).isEqualTo("1\n{}\n2\n{\"x\":[]}\n"));
+    }
+
+    @Test
+    void repeatsHttpDeliveryAfterRestartWhenShutdownInterruptedIt() throws IOException {
+        try (var hook = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
+            hook.setSoTimeout(20_000);
+            WatchDefinition definition =
+                    watch(
+                            """
+                            {"type": "services", "handler_type": "http",
+                             "http_handler_config": {"path": "http://127.0.0.1:%d/", "timeout": "1m"}}
+                            """
+                                    .formatted(hook.getLocalPort()));
+            watchRunner.reload(List.of(definition));
+            try (Socket unanswered = hook.accept()) {
+                assertThat(unanswered.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
+                watchRunner.close();
+            }
+            watchRunner = new WatchRunner(agent.uri(), ClientTls.DEFAULT, store);
+            watchRunner.reload(List.of(definition));
+            try (Socket repeated = hook.accept()) {
+                assertThat(repeated.getInputStream().readNBytes(4)).asString().isEqualTo("POST");
+            }
+        }
     }
 
     @Test

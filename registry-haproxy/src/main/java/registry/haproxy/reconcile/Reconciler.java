@@ -257,6 +257,10 @@ public final class Reconciler implements Runnable {
         try {
             converged = syncWorker(dirty, full, problems);
         } catch (IOException | UncheckedIOException e) {
+            if (Thread.currentThread().isInterrupted()) {
+                // The controller is stopping, and the interrupt has closed a socket or file.
+                return;
+            }
             schedule.recordActivity();
             problems.add(DurableFiles.explain(e));
             serving &= !schedule.isHaproxyDown();
@@ -328,6 +332,9 @@ public final class Reconciler implements Runnable {
         try {
             session = worker.connect();
         } catch (IOException e) {
+            if (Thread.currentThread().isInterrupted()) {
+                throw e;
+            }
             handleHaproxyDown(problems);
             return false;
         }

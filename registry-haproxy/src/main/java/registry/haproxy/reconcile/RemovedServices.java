@@ -120,7 +120,7 @@ public final class RemovedServices implements Runnable {
     /**
      * Adds the backends of removed services to a new configuration, and passes the result to {@code
      * onChange}. If any backend is added, this method blocks while {@code haproxy -c} validates the
-     * result.
+     * result. If the thread is interrupted during that validation, {@code onChange} is not called.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     public synchronized void updateConfig(ControllerConfig next) {
@@ -136,6 +136,11 @@ public final class RemovedServices implements Runnable {
         try {
             serve(removed.isEmpty() ? removed : drainingBackends(removed));
         } catch (IOException e) {
+            if (Thread.currentThread().isInterrupted()) {
+                // The process is stopping. Keep the stored services, so that the next run
+                // continues to drain them.
+                return;
+            }
             LOG.warn(
                     "failed to keep the backends of removed services in the HAProxy "
                             + "configuration; these backends will not be drained: error=\"{}\"",

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -28,6 +29,7 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.HaproxyVersion;
 
 class ReconcilerTest {
@@ -103,6 +105,44 @@ class ReconcilerTest {
         setInstances("b", 3);
         reconciler.finishWrites();
         assertThat(directory.resolve("last-good.json")).content().contains("10.0.0.3");
+    }
+
+    /** Stopping the controller interrupts the pass, which closes the socket to HAProxy. */
+    @Test
+    void doesNotReportInterruptedPassAsProblem() {
+        setInstances("a", 1);
+        setInstances("b", 2);
+        Thread.currentThread().interrupt();
+        try {
+            reconciler.reconcile(Set.of(), true);
+        } finally {
+            assertThat(Thread.interrupted()).isTrue();
+        }
+        assertThat(status.problem()).isNull();
+    }
+
+    @Test
+    void keepsDrainingBackendWhenConfigUpdateIsInterrupted() throws IOException {
+        ControllerConfig withoutService = config;
+        config = parseConfig("  c: {bind: \":1003\"}");
+        setInstances("c", 1);
+        Files.writeString(config.haproxy().config(), new ConfigRenderer(config).text());
+        var served = new AtomicReference<ControllerConfig>();
+        var removedServices = new RemovedServices(config, desired, null, served::set);
+        removedServices.updateConfig(config);
+        removedServices.updateConfig(withoutService);
+
+        Thread.currentThread().interrupt();
+        try {
+            removedServices.updateConfig(withoutService);
+        } finally {
+            assertThat(Thread.interrupted()).isTrue();
+        }
+
+        assertThat(served.get().services())
+                .filteredOn(ServiceConfig::removed)
+                .extracting(ServiceConfig::key)
+                .containsExactly("c");
     }
 
     @Test
