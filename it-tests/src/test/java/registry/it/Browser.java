@@ -107,20 +107,32 @@ public final class Browser implements AutoCloseable {
         await().atMost(TIMEOUT).until(() -> Files.exists(port) && Files.size(port) > 0);
         var http = HttpClient.newHttpClient();
         URI list = URI.create("http://127.0.0.1:" + Files.readAllLines(port).get(0) + "/json/list");
-        String pages =
-                http.send(HttpRequest.newBuilder(list).build(), BodyHandlers.ofString()).body();
+        // Chromium can open the DevTools port before it has created the first tab.
+        String tabUrl =
+                await().atMost(TIMEOUT).until(() -> findTabUrl(http, list), url -> !url.isEmpty());
         socket =
                 http.newWebSocketBuilder()
-                        .buildAsync(
-                                URI.create(
-                                        JSON.readTree(pages)
-                                                .at("/0/webSocketDebuggerUrl")
-                                                .asText()),
-                                new MessageListener())
+                        .buildAsync(URI.create(tabUrl), new MessageListener())
                         .join();
         for (String domain : List.of("Runtime", "Log", "Page")) {
             call(domain + ".enable", Map.of());
         }
+    }
+
+    /**
+     * Returns the WebSocket URL of the first tab in the DevTools target list, or an empty string if
+     * there is no tab yet.
+     */
+    private static String findTabUrl(HttpClient http, URI list)
+            throws IOException, InterruptedException {
+        String targets =
+                http.send(HttpRequest.newBuilder(list).build(), BodyHandlers.ofString()).body();
+        for (JsonNode target : JSON.readTree(targets)) {
+            if (target.path("type").asText().equals("page")) {
+                return target.path("webSocketDebuggerUrl").asText();
+            }
+        }
+        return "";
     }
 
     private final class MessageListener implements WebSocket.Listener {

@@ -40,8 +40,8 @@ final class SteadyLoad implements AutoCloseable {
     private final ConcurrentNavigableMap<Integer, String> failures = new ConcurrentSkipListMap<>();
     private final Queue<Success> successes = new ConcurrentLinkedQueue<>();
 
-    /** The arrival time and body of a successful response. */
-    record Success(long nanoTime, String text) {}
+    /** The start time of a successful request, and the body of its response. */
+    record Success(long startNanos, String text) {}
 
     SteadyLoad(int port, int perSecond) {
         target = URI.create("http://127.0.0.1:" + port + "/");
@@ -73,10 +73,14 @@ final class SteadyLoad implements AutoCloseable {
         return failures.tailMap(skipped, false).values();
     }
 
-    /** Returns whether a successful response with this body arrived after {@code nanoTime}. */
+    /**
+     * Returns whether a request that started after {@code nanoTime} has received a successful
+     * response with this body. The arrival time is not used, because a response can be recorded
+     * long after the backend sent it.
+     */
     boolean hasSeen(String text, long nanoTime) {
         return successes.stream()
-                .anyMatch(each -> each.text().equals(text) && each.nanoTime() - nanoTime > 0);
+                .anyMatch(each -> each.text().equals(text) && each.startNanos() - nanoTime > 0);
     }
 
     /** Stops sending and waits for the requests in flight. */
@@ -89,6 +93,7 @@ final class SteadyLoad implements AutoCloseable {
 
     private void send() {
         int number = sent.incrementAndGet();
+        long startNanos = System.nanoTime();
         try {
             int status;
             String text;
@@ -109,7 +114,7 @@ final class SteadyLoad implements AutoCloseable {
                 text = response.body();
             }
             if (status == 200) {
-                successes.add(new Success(System.nanoTime(), text));
+                successes.add(new Success(startNanos, text));
                 succeeded.incrementAndGet();
             } else {
                 failures.put(number, "request " + number + ": status " + status + " " + text);

@@ -14,7 +14,6 @@ import static registry.agent.gossip.TestNode.statusOf;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -36,15 +35,15 @@ class DepartedMembersTest {
         int first = freePort();
         try (var n1 = start(node("n1", first).withReconnectTimeout(ONE_SECOND));
                 var n2 = start(node("n2", freePort(), first).withReconnectTimeout(ONE_SECOND));
-                var n3 = start(node("n3", freePort(), first))) {
-            awaitAll(List.of(n1, n2, n3), 3);
-            // Use a listener, because polling could miss the one second before n3 is reaped.
-            var seen = new CopyOnWriteArrayList<Integer>();
-            n1.onChange(() -> seen.add(statusOf(n1, "n3")));
+                var n3 = start(node("n3", freePort(), first));
+                var observer = start(node("n4", freePort(), first))) {
+            awaitAll(List.of(n1, n2, n3, observer), 4);
             kill(n3);
-            await().atMost(Duration.ofSeconds(20))
-                    .untilAsserted(() -> assertThat(seen).contains(Member.FAILED));
-            awaitAll(List.of(n1, n2), 2);
+            // Observe the failure on a node with a reconnect timeout of 72 hours. On n1 and n2, the
+            // member may be reaped before a poll or an asynchronous listener reads its status.
+            awaitStatus(observer, "n3", Member.FAILED);
+            awaitAll(List.of(n1, n2), 3);
+            assertThat(statusOf(observer, "n3")).isEqualTo(Member.FAILED);
         }
     }
 

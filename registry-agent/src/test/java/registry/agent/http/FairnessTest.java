@@ -11,7 +11,9 @@ import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
@@ -142,33 +144,59 @@ class FairnessTest {
         assertOtherClientIsServed();
     }
 
+    /**
+     * The flood occupies every carrier thread. Its first half may finish once the other client's
+     * request has been submitted to the scheduler, and its second half only after that request has
+     * run. Without fair scheduling, the other client would wait behind the second half and time
+     * out.
+     */
     @Test
     void runsRequestOfOtherClientAheadOfQueuedRequests() throws IOException {
         int flood = 600;
         var parsed = new AtomicInteger();
+        var started = new AtomicInteger();
+        var otherSelector = new AtomicReference<Thread>();
+        var otherSubmitted = new AtomicBoolean();
         var order = new CopyOnWriteArrayList<String>();
         start(
-                _ -> {
-                    if (parsed.incrementAndGet() > flood) {
-                        released = true;
+                client -> {
+                    parsed.incrementAndGet();
+                    // A selector thread submits a request after this hook returns. The submission
+                    // is therefore known to be complete when the thread parses its next request.
+                    if (client.equals(OTHER)) {
+                        otherSelector.set(Thread.currentThread());
+                    } else if (Thread.currentThread().equals(otherSelector.get())) {
+                        otherSubmitted.set(true);
                     }
                 },
                 client -> {
-                    order.add(client);
-                    // Keep the virtual thread's carrier thread busy until the other client's
-                    // request has arrived.
-                    while (!released) {
+                    if (client.equals(OTHER)) {
+                        order.add(client);
+                        released = true;
+                        return;
+                    }
+                    boolean isInFirstHalf = started.incrementAndGet() < flood / 2;
+                    // Spin instead of blocking, so that the carrier thread stays busy.
+                    while (!released && !(isInFirstHalf && otherSubmitted.get())) {
                         Thread.onSpinWait();
                     }
+                    order.add(client);
                 });
         Wire other = connect(OTHER, 1).getFirst();
+        // Jetty assigns connections to selectors in round-robin order, so at least one of these
+        // shares the other client's selector.
+        List<Wire> followUps = connect(FLOODER, 8);
         for (Wire wire : connect(FLOODER, flood)) {
             wire.get("/v1/kv/a");
         }
         await().atMost(1, MINUTES).until(() -> parsed.get() == flood);
         other.get("/v1/kv/a");
+        await().atMost(1, MINUTES).until(() -> otherSelector.get() != null);
+        for (Wire wire : followUps) {
+            wire.get("/v1/kv/a");
+        }
         assertThat(other.response().status()).isEqualTo(200);
         assertThat(order.indexOf(OTHER)).isLessThan(flood / 2);
-        await().atMost(1, MINUTES).until(() -> order.size() == flood + 1);
+        await().atMost(1, MINUTES).until(() -> order.size() == flood + 1 + followUps.size());
     }
 }

@@ -106,7 +106,10 @@ class RpcClientTest {
         volatile String leader = "";
         final List<RequestId> ids = new CopyOnWriteArrayList<>();
 
-        /** If not null, this server dies on the next write and the successor becomes the leader. */
+        /**
+         * If not null, this server dies on the next write. The successor then becomes the leader
+         * and is added to the membership view.
+         */
         volatile FakeServer successor;
 
         volatile Freshness freshness;
@@ -142,6 +145,7 @@ class RpcClientTest {
                 if (successor != null) {
                     successor.leader = successor.address;
                     close();
+                    gossip.put(successor.name, successor.port, MembershipView.State.ALIVE);
                     throw new ApiException(ApiException.Kind.INTERNAL, "gone");
                 }
                 return ApiResponse.json("true".getBytes(UTF_8));
@@ -214,6 +218,19 @@ class RpcClientTest {
         return new String(response.get(10, TimeUnit.SECONDS).body(), UTF_8);
     }
 
+    /**
+     * Completes every attempt of a blocking query that reaches {@code server}, until the client has
+     * a response. Completing one attempt is not enough, because the client abandons that attempt
+     * and sends another if a status probe times out on a slow host.
+     */
+    private static void completeQuery(FakeServer server, Future<ApiResponse> response) {
+        await().atMost(Duration.ofSeconds(30))
+                .until(() -> {
+                    server.held.completeAll(server.reply(6));
+                    return response.isDone();
+                });
+    }
+
     @Test
     void failsWhenNoServerIsKnown() {
         assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, ""))
@@ -263,7 +280,7 @@ class RpcClientTest {
         s1.close();
         await().pollInterval(Duration.ofMillis(5)).until(() -> s2.held.size() == 1);
         assertThat(Duration.ofNanos(System.nanoTime() - killed)).isLessThan(Duration.ofSeconds(5));
-        s2.held.completeAll(s2.reply(6));
+        completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");
     }
 
@@ -281,10 +298,11 @@ class RpcClientTest {
         s1.freshness = Freshness.LAGGING;
 
         await().atMost(Duration.ofSeconds(30)).until(() -> s2.held.size() == 1);
-        s2.held.completeAll(s2.reply(6));
+        completeQuery(s2, blocked);
         assertThat(respondingServer(blocked)).isEqualTo("s2");
-        assertThat(respondingServer(HeldReads.startRead(client, query(0).with(Consistency.STALE))))
-                .isEqualTo("s2");
+        // If a status probe of s2 times out, the client uses s1 until the next probe succeeds.
+        ServerRequest staleRead = query(0).with(Consistency.STALE);
+        await().until(() -> respondingServer(HeldReads.startRead(client, staleRead)).equals("s2"));
     }
 
     @Test
@@ -376,6 +394,9 @@ class RpcClientTest {
         s1.leader = s1.address;
         s2.leader = s1.address;
         s1.successor = s2;
+        // Hide s2 until s1 has died. While the client has two responsive servers, a status probe
+        // that times out would cause an additional attempt.
+        gossip.peers.removeIf(peer -> peer.name().equals("s2"));
         RpcClient client = client();
         await().until(() ->
                 client.leader().equals(s1.address) && client.peers().contains(s1.address));
@@ -425,7 +446,7 @@ class RpcClientTest {
         assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
                 .isLessThan(Duration.ofSeconds(8));
         await().atMost(Duration.ofSeconds(8)).until(() -> s2.held.size() == 1);
-        s2.held.completeAll(s2.reply(6));
+        completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");
     }
 

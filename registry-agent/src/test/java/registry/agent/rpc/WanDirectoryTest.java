@@ -219,9 +219,12 @@ class WanDirectoryTest {
         assertThatThrownBy(() -> read(client.in("dc3"))).hasMessage("No path to datacenter");
 
         await().until(() -> !datacenters.members().isEmpty());
-        Member server = datacenters.members().getFirst();
-        assertThat(server.addr()).isEqualTo("127.0.0.1");
-        assertThat(server.status()).isEqualTo(Member.ALIVE);
+        // If a status probe times out, the server is reported as failed until a probe succeeds.
+        await().untilAsserted(() -> {
+            Member server = datacenters.members().getFirst();
+            assertThat(server.addr()).isEqualTo("127.0.0.1");
+            assertThat(server.status()).isEqualTo(Member.ALIVE);
+        });
     }
 
     @Test

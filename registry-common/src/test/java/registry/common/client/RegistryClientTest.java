@@ -94,11 +94,10 @@ final class RegistryClientTest {
                         new RegistryClient(
                                 URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             var reads =
-                    new FutureTask<>(
-                            () -> {
-                                client.get("/v1/kv/a", Duration.ofMinutes(1));
-                                return client.get("/v1/kv/a?index=1", Duration.ofMinutes(1));
-                            });
+                    new FutureTask<>(() -> {
+                        client.get("/v1/kv/a", Duration.ofMinutes(1));
+                        return client.get("/v1/kv/a?index=1", Duration.ofMinutes(1));
+                    });
             Thread caller = Thread.startVirtualThread(reads);
             try (Socket connection = server.accept()) {
                 assertThat(connection.getInputStream().read(new byte[4_096])).isPositive();

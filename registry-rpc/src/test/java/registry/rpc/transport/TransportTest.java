@@ -144,18 +144,24 @@ class TransportTest {
                 .hasCauseInstanceOf(TimeoutException.class);
     }
 
-    /** Short timeouts must be enforced promptly, because Raft depends on them. */
+    /**
+     * Short timeouts must be enforced promptly, because Raft depends on them. Each call starts when
+     * the timer has just expired the previous call, so it waits for a whole timer interval. A long
+     * interval therefore delays every call, whereas a pause of the host delays only some.
+     */
     @Test
     void enforcesShortTimeoutPromptly() {
         PeerConnection peerConnection = awaitConnection(dial("server"));
-        long startNanos = System.nanoTime();
+        List<Duration> durations = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
+            long startNanos = System.nanoTime();
             CompletableFuture<byte[]> call = peerConnection.call((byte) 3, new byte[1], 50, 0);
             assertThatThrownBy(() -> call.get(5, SECONDS))
                     .hasCauseInstanceOf(TimeoutException.class);
+            durations.add(Duration.ofNanos(System.nanoTime() - startNanos));
         }
-        assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
-                .isLessThan(Duration.ofSeconds(4));
+        Duration median = durations.stream().sorted().toList().get(durations.size() / 2);
+        assertThat(median).isLessThan(Duration.ofMillis(200));
     }
 
     @Test

@@ -62,7 +62,7 @@ class RaftClusterTest {
     }
 
     @AfterEach
-    void close() {
+    void stopAll() {
         members.values().forEach(Member::stop);
     }
 
@@ -97,12 +97,17 @@ class RaftClusterTest {
         Member oldLeader = leader();
         List<Member> followers =
                 members.values().stream().filter(member -> member != oldLeader).toList();
+        write(oldLeader, 0, 1);
+        stopAll();
 
-        // Holding the monitor of a state machine blocks its apply method.
+        // Holding the monitor of a state machine blocks its apply method. The followers restart
+        // with empty state machines, so whichever wins an election cannot have applied the write.
         synchronized (followers.getFirst().stateMachine) {
             synchronized (followers.getLast().stateMachine) {
-                write(oldLeader, 0, 1);
-                oldLeader.stop();
+                for (Member follower : followers) {
+                    follower.open();
+                    follower.start(List.of());
+                }
                 Member newLeader =
                         await().atMost(60, SECONDS)
                                 .until(
@@ -136,7 +141,7 @@ class RaftClusterTest {
      */
     @Test
     void newClusterElectsLeaderWithoutElectionTimeout() throws IOException {
-        close();
+        stopAll();
         members.clear();
         raftMultiplier = 600;
         bootstrap(List.of("m1", "m2", "m3"));
@@ -317,7 +322,7 @@ class RaftClusterTest {
      * cases, the call must fail without waiting for the timeout.
      */
     @Test
-    void rejectsInvalidMembershipChangeImmediately() {
+    void rejectsInvalidMembershipChangeImmediately() throws IOException {
         Member leader = leader();
         Member follower = others(leader).getFirst();
         long startNanos = System.nanoTime();
@@ -330,6 +335,14 @@ class RaftClusterTest {
                     .isInstanceOf(ApiException.class)
                     .hasMessageStartingWith(change.toString());
         }
+        assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(5));
+        write(leader, 0, 10);
+
+        // Restart the follower without a quorum, so that it cannot become the leader.
+        stopAll();
+        follower.open();
+        follower.start(List.of());
+        startNanos = System.nanoTime();
         assertThatThrownBy(() ->
                         follower.consensus
                                 .members()
@@ -337,23 +350,28 @@ class RaftClusterTest {
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("Not leader");
         assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(5));
-        write(leader, 0, 10);
     }
 
     /** A vote that is not on disk could be cast a second time after a restart. */
     @Test
-    void haltsWithoutVotingWhenVoteCannotBePersisted() {
+    void haltsWithoutVotingWhenVoteCannotBePersisted() throws IOException {
         Member leader = leader();
         write(leader, 0, 10);
         Member full = others(leader).getFirst();
         Member good = others(leader).getLast();
+        // Restart only these two servers. Neither is then the leader, even if leadership has
+        // changed, and an election needs both votes.
+        stopAll();
+        full.open();
+        good.open();
         full.store.setDiskBehavior((row, sync) -> {
             if ("ballot".equals(row)) {
                 throw new RocksDBException("no space left");
             }
             return sync;
         });
-        leader.stop();
+        full.start(List.of());
+        good.start(List.of());
         await().atMost(20, SECONDS).until(() -> full.store.exitCode() == 3);
         await().during(2, SECONDS)
                 .atMost(5, SECONDS)
@@ -361,12 +379,17 @@ class RaftClusterTest {
     }
 
     @Test
-    void clusterContinuesWhenFollowerHaltsOnFullDisk() {
+    void clusterContinuesWhenFollowerHaltsOnFullDisk() throws IOException {
         Member leader = leader();
         Member full = others(leader).getFirst();
+        // Fill the disk while the server is stopped. The server restarts as a follower and cannot
+        // become the leader, because it cannot persist a vote.
+        full.stop();
+        full.open();
         full.store.setDiskBehavior((row, sync) -> {
             throw new RocksDBException("no space left");
         });
+        full.start(List.of());
         write(leader, 0, 100);
         await().atMost(20, SECONDS).until(() -> full.store.exitCode() == 3);
         write(leader, 100, 200);
