@@ -112,7 +112,7 @@ class RoutePermissionsTest {
             DELETE|/v1/kv/|/v1/kv/app/?recurse|-|key_prefix:app/:write|
             PUT|/v1/txn|/v1/txn|-|key:app/a:write|[{"KV":{"Verb":"set","Key":"app/a","Value":"MQ=="}}]
             PUT|/v1/txn|/v1/txn|"app/a"|key:app/a:read|[{"KV":{"Verb":"get","Key":"app/a"}}]
-            PUT|/v1/session/create|/v1/session/create|-|session:node1:write|{"Node":"node1"}
+            PUT|/v1/session/create|/v1/session/create|-|session:node1:write|{"Node":"node1","Checks":[]}
             PUT|/v1/session/renew/|/v1/session/renew/{session}|-|session:node1:write|
             PUT|/v1/session/destroy/|/v1/session/destroy/{session}|-|session:node1:write|
             GET|/v1/session/info/|/v1/session/info/{session}|node1|session:node1:read|
@@ -408,12 +408,12 @@ class RoutePermissionsTest {
                 "/v1/catalog/register",
                 """
                 {"Node": "node1", "Address": "x", "Service": {"Service": "web", "Port": 80},
-                 "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"},
-                            {"CheckID": "serfHealth", "Status": "passing"}]}
+                 "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"}]}
                 """);
         sendAsRoot("PUT", "/v1/kv/app/a", "1");
-        session =
-                sendAsRoot("PUT", "/v1/session/create", "{\"Node\":\"node1\"}").path("ID").asText();
+        // The node has no agent, so a serfHealth check would turn critical after a minute.
+        String withoutChecks = "{\"Node\":\"node1\",\"Checks\":[]}";
+        session = sendAsRoot("PUT", "/v1/session/create", withoutChecks).path("ID").asText();
         String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
         query = "";
         for (JsonNode each : sendAsRoot("GET", "/v1/query", "")) {
