@@ -187,6 +187,23 @@ final class LockIT {
     }
 
     @Test
+    void shortTimeoutAcquiresFreeSlotsAndFailsWhenSemaphoreIsFull() throws Exception {
+        String command = "echo in >> %s; sleep 300".formatted(trace());
+        Files.createFile(trace());
+        var holders = new ArrayList<Process>();
+        for (int i = 0; i < 2; i++) {
+            holders.add(lock("-n=2", "-timeout=1ms", "li/full", command));
+        }
+        await().atMost(TIMEOUT).until(() -> Files.readAllLines(trace()).size() == 2);
+        assertThat(awaitExit(lock("-n=2", "-timeout=1ms", "li/full", "true"))).isEqualTo(1);
+        assertThat(output()).contains("Shutdown triggered or timeout during lock acquisition");
+        for (Process holder : holders) {
+            holder.destroy();
+            awaitExit(holder);
+        }
+    }
+
+    @Test
     void failsWhenLockIsNotAcquiredInTime() throws Exception {
         Process holder = lock("li/try", "echo in >> %s; sleep 300".formatted(trace()));
         await().atMost(TIMEOUT).until(() -> Files.exists(trace()));

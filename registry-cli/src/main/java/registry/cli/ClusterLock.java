@@ -6,10 +6,11 @@ interface ClusterLock {
      * Blocks until the lock is acquired. Call this method on a virtual thread, so that an interrupt
      * also cancels a pending request.
      *
+     * @param onBusy called each time an attempt finds that the lock is not available
      * @throws CommandException if a request fails, if the session is invalidated while waiting, or
      *     if the key is used for another purpose
      */
-    void acquire() throws InterruptedException;
+    void acquire(Runnable onBusy) throws InterruptedException;
 
     /**
      * Blocks until the lock is lost, or until reading the lock has failed and no retries remain.

@@ -19,7 +19,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
     private static final Duration LOCK_DELAY_POLL_INTERVAL = Duration.ofSeconds(1);
 
     @Override
-    public void acquire() throws InterruptedException {
+    public void acquire(Runnable onBusy) throws InterruptedException {
         long index = 0;
         while (true) {
             LockSession.Pairs read = session.read(path, false, index);
@@ -29,6 +29,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             }
             String holder = pair.path("Session").asText();
             if (!holder.isEmpty() && !holder.equals(session.id())) {
+                onBusy.run();
                 index = read.index();
                 continue;
             }
@@ -42,6 +43,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             }
             // Another client acquired the lock first, or a lock-delay is in effect. Poll, because
             // the end of a lock-delay does not wake blocking queries.
+            onBusy.run();
             index = 0;
             Thread.sleep(LOCK_DELAY_POLL_INTERVAL);
         }

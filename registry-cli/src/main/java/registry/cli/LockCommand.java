@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -33,12 +34,6 @@ final class LockCommand {
 
     /** The reason for terminating the child early, or null if there is none. */
     private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
-
-    /**
-     * The lower bound for {@code -timeout}. A shorter timeout could expire before the request
-     * completes, even if the lock is free.
-     */
-    private static final Duration MIN_ACQUIRE_TIMEOUT = Duration.ofSeconds(1);
 
     private static final Duration NO_TIMEOUT = Duration.ofNanos(Long.MAX_VALUE);
 
@@ -108,17 +103,32 @@ final class LockCommand {
         return builder;
     }
 
-    private static void acquire(ClusterLock lock, Duration timeout) throws InterruptedException {
+    /**
+     * Acquires the lock. As in Consul, the timeout never cancels the first attempt, so a free lock
+     * is acquired even if the servers respond slowly. Each request has its own timeout.
+     *
+     * @throws CommandException if the acquisition fails, times out or is interrupted
+     */
+    static void acquire(ClusterLock lock, Duration timeout) throws InterruptedException {
+        long startNanos = System.nanoTime();
+        var foundLockBusy = new CompletableFuture<Boolean>();
         var acquisition =
                 new FutureTask<Void>(() -> {
-                    lock.acquire();
-                    return null;
+                    try {
+                        lock.acquire(() -> foundLockBusy.complete(true));
+                        return null;
+                    } finally {
+                        foundLockBusy.complete(false);
+                    }
                 });
         Thread thread = Thread.startVirtualThread(acquisition);
         try {
-            acquisition.get(
-                    Math.max(timeout.toNanos(), MIN_ACQUIRE_TIMEOUT.toNanos()),
-                    TimeUnit.NANOSECONDS);
+            if (foundLockBusy.get()) {
+                long elapsedNanos = System.nanoTime() - startNanos;
+                acquisition.get(timeout.toNanos() - elapsedNanos, TimeUnit.NANOSECONDS);
+            } else {
+                acquisition.get();
+            }
         } catch (ExecutionException e) {
             cleanUpQuietly(lock);
             throw new CommandException(

@@ -90,7 +90,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     }
 
     @Override
-    public void acquire() {
+    public void acquire(Runnable onBusy) {
         var query = new UrlQuery().add("acquire", session.id()).add("flags", FLAGS);
         if (!session.write(contenderPath(), query, new byte[0])) {
             throw new CommandException("failed to make contender entry");
@@ -110,6 +110,8 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
                     return;
                 }
                 index = 0;
+            } else {
+                onBusy.run();
             }
         }
     }
