@@ -10,7 +10,6 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -145,10 +144,9 @@ class FairnessTest {
     }
 
     /**
-     * The flood occupies every carrier thread. Its first half may finish once the other client's
-     * request has been submitted to the scheduler, and its second half only after that request has
-     * run. Without fair scheduling, the other client would wait behind the second half and time
-     * out.
+     * The flood keeps the carrier threads busy. Its first quarter may finish once the other
+     * client's request has been submitted to the scheduler, and the rest only after that request
+     * has run. Without fair scheduling, the other client would wait behind the rest and time out.
      */
     @Test
     void runsRequestOfOtherClientAheadOfQueuedRequests() throws IOException {
@@ -157,7 +155,7 @@ class FairnessTest {
         var started = new AtomicInteger();
         var otherSelector = new AtomicReference<Thread>();
         var otherSubmitted = new AtomicBoolean();
-        var order = new CopyOnWriteArrayList<String>();
+        var finished = new AtomicInteger();
         start(
                 client -> {
                     parsed.incrementAndGet();
@@ -171,16 +169,15 @@ class FairnessTest {
                 },
                 client -> {
                     if (client.equals(OTHER)) {
-                        order.add(client);
                         released = true;
                         return;
                     }
-                    boolean isInFirstHalf = started.incrementAndGet() < flood / 2;
+                    boolean isInFirstQuarter = started.incrementAndGet() < flood / 4;
                     // Spin instead of blocking, so that the carrier thread stays busy.
-                    while (!released && !(isInFirstHalf && otherSubmitted.get())) {
+                    while (!released && !(isInFirstQuarter && otherSubmitted.get())) {
                         Thread.onSpinWait();
                     }
-                    order.add(client);
+                    finished.incrementAndGet();
                 });
         Wire other = connect(OTHER, 1).getFirst();
         // Jetty assigns connections to selectors in round-robin order, so at least one of these
@@ -196,7 +193,6 @@ class FairnessTest {
             wire.get("/v1/kv/a");
         }
         assertThat(other.response().status()).isEqualTo(200);
-        assertThat(order.indexOf(OTHER)).isLessThan(flood / 2);
-        await().atMost(1, MINUTES).until(() -> order.size() == flood + 1 + followUps.size());
+        await().atMost(1, MINUTES).until(() -> finished.get() == flood + followUps.size());
     }
 }
