@@ -325,6 +325,10 @@ public final class PublishedServices implements Runnable {
     @GuardedBy("this")
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     private void serve(ControllerConfig next) {
+        if (Thread.currentThread().isInterrupted()) {
+            // The controller is stopping, and the interrupt may have canceled the validation.
+            return;
+        }
         next.unpublishedServices().stream()
                 .filter(entry -> !effectiveConfig.unpublishedServices().contains(entry))
                 .forEach(entry -> LOG.warn("failed to publish service: error=\"{}\"", entry));

@@ -593,6 +593,9 @@ public final class Reconciler implements Runnable {
             updateVersion();
             configUpdater.prepareStart(renderer, desiredVersion, isComplete());
         } catch (IOException e) {
+            if (Thread.currentThread().isInterrupted()) {
+                throw e;
+            }
             // Continue, because starting HAProxy with outdated files is better than not starting
             // it.
             problems.add(DurableFiles.explain(e));
