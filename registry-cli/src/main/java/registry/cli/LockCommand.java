@@ -105,7 +105,8 @@ final class LockCommand {
 
     /**
      * Acquires the lock. As in Consul, the timeout never cancels the first attempt, so a free lock
-     * is acquired even if the servers respond slowly. Each request has its own timeout.
+     * is acquired even if the servers respond slowly. That attempt is limited only by the request
+     * timeout of {@link AgentConnection}.
      *
      * @throws CommandException if the acquisition fails, times out or is interrupted
      */

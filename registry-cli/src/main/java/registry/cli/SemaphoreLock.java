@@ -109,6 +109,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
                 if (write(holders, view.lockIndex())) {
                     return;
                 }
+                // A slot may still be free, so retry without reporting the lock as busy.
                 index = 0;
             } else {
                 onBusy.run();

@@ -23,8 +23,8 @@ import registry.common.tls.ClientTls;
  *
  * <p>A new watch calls its handler with the current state. A new event watch instead ignores the
  * events that were fired before it started. After a restart or reload, a handler is called only if
- * the result has changed. A handler failure is logged, and the handler is called again on the next
- * change. This class is thread-safe.
+ * the result has changed or a shutdown interrupted the last call. A handler failure is logged, and
+ * the handler is called again on the next change. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
