@@ -324,7 +324,7 @@ class FailureDetector {
     /**
      * Selects the members that will ping a suspect on behalf of this node. If this node is a
      * neighbor of the suspect, selects the suspect's other neighbors, plus one random non-neighbor
-     * in case those neighbors are all down. Otherwise, selects at most two of the suspect's
+     * in case all other neighbors are down. Otherwise, selects at most two of the suspect's
      * neighbors, because several nodes are already probing the suspect.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {

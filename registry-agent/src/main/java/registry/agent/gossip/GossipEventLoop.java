@@ -40,7 +40,7 @@ final class GossipEventLoop extends Protocol {
 
     /**
      * The maximum number of datagrams that are processed between two events from {@link #tasks}.
-     * The limit keeps a flood of datagrams from starving those events.
+     * Without the limit, a flood of datagrams could delay the queued events indefinitely.
      */
     private static final int MAX_DATAGRAMS_PER_TASK = 32;
 
