@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-common</artifactId>
-  <description>Code shared by all programs: HTTP client, TLS files, flags, HCL, and operating system and systemd helpers</description>
+  <description>Code shared by all programs: HTTP client, TLS files, flags, HCL, background tasks, and operating system and systemd helpers</description>
 
   <dependencies>
     <dependency>
@@ -19,6 +19,15 @@
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.awaitility</groupId>
@@ -46,7 +55,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>registry-common may depend only on api-spec and Jackson</message>
+                  <message>registry-common may depend only on api-spec, Jackson and SLF4J</message>
                   <excludes>
                     <exclude>*:*:*:*:compile</exclude>
                     <exclude>*:*:*:*:runtime</exclude>
@@ -54,6 +63,7 @@
                   <includes>
                     <include>com.fasterxml.jackson.*</include>
                     <include>org.jspecify</include>
+                    <include>org.slf4j</include>
                     <include>registry:api-spec</include>
                   </includes>
                 </bannedDependencies>

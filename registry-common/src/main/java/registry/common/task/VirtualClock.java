@@ -1,0 +1,81 @@
+package registry.common.task;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.PriorityQueue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A clock for tests and simulations. Time passes and tasks run only in {@link #advance}, on the
+ * calling thread, so a run is deterministic. A task that blocks also blocks that call.
+ */
+public final class VirtualClock implements Clock {
+    private static final Instant START = Instant.parse("2026-03-01T10:00:00Z");
+
+    private record Task(long dueNanos, long sequence, Runnable action) {}
+
+    @GuardedBy("this")
+    private final PriorityQueue<Task> tasks =
+            new PriorityQueue<>(
+                    Comparator.comparingLong(Task::dueNanos).thenComparingLong(Task::sequence));
+
+    @GuardedBy("this")
+    private long nanos;
+
+    @GuardedBy("this")
+    private long nextSequence;
+
+    @Override
+    public synchronized long nanos() {
+        return nanos;
+    }
+
+    @Override
+    public Instant now() {
+        return START.plusNanos(nanos());
+    }
+
+    @Override
+    public synchronized Timer after(Duration delay, Runnable action) {
+        long delayNanos = Math.clamp(NANOSECONDS.convert(delay), 0, Long.MAX_VALUE - nanos);
+        var task = new Task(nanos + delayNanos, nextSequence++, action);
+        tasks.add(task);
+        return () -> cancel(task);
+    }
+
+    @Override
+    public void start(String name, Runnable task) {
+        after(Duration.ZERO, task);
+    }
+
+    /**
+     * Advances the time and runs the tasks that become due, in order. A duration of zero runs the
+     * tasks that are already due, including the steps of loops that were woken.
+     */
+    public void advance(Duration duration) {
+        long untilNanos = nanos() + duration.toNanos();
+        for (Task task = advanceToNext(untilNanos);
+                task != null;
+                task = advanceToNext(untilNanos)) {
+            task.action.run();
+        }
+    }
+
+    private synchronized @Nullable Task advanceToNext(long untilNanos) {
+        Task first = tasks.peek();
+        if (first == null || first.dueNanos > untilNanos) {
+            nanos = Math.max(nanos, untilNanos);
+            return null;
+        }
+        nanos = Math.max(nanos, first.dueNanos);
+        return tasks.remove();
+    }
+
+    private synchronized void cancel(Task task) {
+        tasks.remove(task);
+    }
+}
