@@ -149,7 +149,7 @@ final class ForgedGossipIT {
                 ByteArrays.of(
                         1L,
                         1L,
-                        Json.write(Map.of("Members", records, "Ask", false, "UpMillis", 0)));
+                        Json.write(Map.of("Members", records, "WantsTable", false, "UpMillis", 0)));
         var socket = new Socket("127.0.0.1", port);
         byte[] ownAddress = {4, 127, 0, 0, 1, 0, 8};
         socket.getOutputStream()

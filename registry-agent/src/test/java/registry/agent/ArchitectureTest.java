@@ -59,6 +59,14 @@ class ArchitectureTest {
     static final ArchRule httpSubpackagesDoNotDependOnHttpRoot = isRoot("registry.agent.http");
 
     @ArchTest
+    static final ArchRule gossipPackagesHaveNoCycles =
+            slices().matching("registry.agent.gossip.(*)..").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule gossipSubpackagesDoNotDependOnGossipRoot =
+            isRoot("registry.agent.gossip");
+
+    @ArchTest
     static final ArchRule webServerStaysInHttp =
             onlyIn("http", "io.javalin..", "jakarta.servlet..", "kotlin..");
 

@@ -5,6 +5,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.encryption.IdentityProbe;
 import registry.agent.gossip.encryption.IdentityProbe.Identity;
+import registry.agent.gossip.member.MemberRecord;
+import registry.agent.gossip.member.MemberTable;
 import registry.common.net.IpAddresses;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView.ProbeResult;

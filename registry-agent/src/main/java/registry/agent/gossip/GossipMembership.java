@@ -33,6 +33,28 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.encryption.IdentityProbe;
+import registry.agent.gossip.event.UserEvent;
+import registry.agent.gossip.event.UserEvents;
+import registry.agent.gossip.keyring.KeyringManager;
+import registry.agent.gossip.keyring.KeyringOp;
+import registry.agent.gossip.keyring.KeyringReport;
+import registry.agent.gossip.member.MemberRecord;
+import registry.agent.gossip.member.MemberTable;
+import registry.agent.gossip.protocol.GossipMessage;
+import registry.agent.gossip.protocol.LocalClock;
+import registry.agent.gossip.protocol.LocalNode;
+import registry.agent.gossip.protocol.MembershipProtocol;
+import registry.agent.gossip.protocol.NameConflictResolver;
+import registry.agent.gossip.protocol.ProtocolAction;
+import registry.agent.gossip.protocol.ProtocolEvent;
+import registry.agent.gossip.protocol.Seed;
+import registry.agent.gossip.seed.JoinCoordinator;
+import registry.agent.gossip.seed.JoinDialer;
+import registry.agent.gossip.seed.MemberFileWriter;
+import registry.agent.gossip.seed.RetryJoin;
+import registry.agent.gossip.transport.GossipChannel;
+import registry.agent.gossip.transport.GossipConfig;
+import registry.agent.gossip.transport.GossipEventLoop;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.Node;
@@ -298,7 +320,7 @@ public final class GossipMembership implements Membership {
 
     @Override
     public Optional<Peer> conflictingMember() {
-        return Optional.ofNullable(node.olderRival).map(MemberRecord::peer);
+        return Optional.ofNullable(node.olderNameHolder).map(MemberRecord::peer);
     }
 
     private void awaitAcceptance() throws IOException {
@@ -380,15 +402,15 @@ public final class GossipMembership implements Membership {
         if (message.event() != null) {
             events.add(message.event());
         }
-        if (message.keyringAnswer() != null) {
-            keyrings.onResponse(message.keyringAnswer());
+        if (message.keyringResponse() != null) {
+            keyrings.onResponse(message.keyringResponse());
         }
         MemberRecord requester = message.self();
-        if (message.keyringAsk() != null
+        if (message.keyringRequest() != null
                 && requester != null
                 && requester.socketAddress() != null) {
             List<InetSocketAddress> to = List.of(requester.socketAddress());
-            keyrings.onRequest(message.keyringAsk())
+            keyrings.onRequest(message.keyringRequest())
                     .thenAccept(response ->
                             protocol.sendMessage(
                                     to,

@@ -2,6 +2,10 @@ package registry.agent.gossip;
 
 import java.util.List;
 import java.util.function.Consumer;
+import registry.agent.gossip.event.UserEvent;
+import registry.agent.gossip.event.UserEvents;
+import registry.agent.gossip.keyring.KeyringOp;
+import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.Member;
 import registry.rpc.membership.MembershipView;
 

@@ -1,6 +1,6 @@
 /**
- * Cluster membership, failure detection, user events and keyring management over gossip. {@code
- * MembershipProtocol} describes the protocol.
+ * The agent's interface to gossip, {@link registry.agent.gossip.Membership}, and the implementation
+ * that connects the subpackages.
  */
 @NullMarked
 package registry.agent.gossip;

@@ -58,7 +58,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                     "com.alipay.sofa.jraft.core.ReplicatorGroupImpl",
                     // The transport's warnings are redundant, because the failure detector logs
                     // unreachable members.
-                    "registry.agent.gossip.GossipTcp");
+                    "registry.agent.gossip.transport.GossipTcp");
 
     private static final String AGENT_LOGGER = "registry";
     private static final String JETTY = "org.eclipse.jetty";

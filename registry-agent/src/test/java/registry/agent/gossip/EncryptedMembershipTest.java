@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.agent.gossip.event.UserEvent;
+import registry.agent.gossip.keyring.KeyringOp;
 import registry.api.Member;
 import registry.rpc.encryption.Keyring;
 

@@ -21,6 +21,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
+import registry.agent.gossip.transport.GossipConfig;
+import registry.agent.gossip.transport.GossipTcp;
 import registry.api.Member;
 import registry.rpc.encryption.Keyring;
 
@@ -28,7 +30,7 @@ import registry.rpc.encryption.Keyring;
  * The configuration of a test node on the loopback interface, with helpers for starting and
  * inspecting nodes.
  */
-record TestNode(
+public record TestNode(
         String name,
         String id,
         int port,
@@ -36,11 +38,11 @@ record TestNode(
         Duration reconnectTimeout,
         @Nullable Path memberFile,
         Keyring keyring) {
-    static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    public static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static final AgentConfig DEFAULTS = TestConfigs.load("{}", true);
     private static final Set<ServerSocket> PORT_RESERVATIONS = ConcurrentHashMap.newKeySet();
 
-    static TestNode node(String name, int port, int... seeds) {
+    public static TestNode node(String name, int port, int... seeds) {
         return new TestNode(
                 name,
                 "id-" + name,
@@ -63,15 +65,15 @@ record TestNode(
         return new TestNode(name, id, port, seeds, reconnectTimeout, file, keyring);
     }
 
-    TestNode with(Keyring ring) {
+    public TestNode with(Keyring ring) {
         return new TestNode(name, id, port, seeds, reconnectTimeout, memberFile, ring);
     }
 
-    static GossipMembership start(TestNode node) throws IOException {
+    public static GossipMembership start(TestNode node) throws IOException {
         return start(config(node));
     }
 
-    static GossipMembership start(GossipConfig config) throws IOException {
+    public static GossipMembership start(GossipConfig config) throws IOException {
         var membership = new GossipMembership(config);
         membership.open();
         membership.announce();
@@ -82,11 +84,11 @@ record TestNode(
         return new GossipMembership(config(node));
     }
 
-    static GossipConfig config(TestNode node) {
+    public static GossipConfig config(TestNode node) {
         return config(node, "dc1", LOOPBACK);
     }
 
-    static GossipConfig config(TestNode node, String datacenter, InetAddress bindAddress) {
+    public static GossipConfig config(TestNode node, String datacenter, InetAddress bindAddress) {
         AgentConfig.Gossip options = TestConfigs.with(DEFAULTS.gossip(), "retryJoin", node.seeds);
         options = TestConfigs.with(options, "reconnectTimeout", node.reconnectTimeout);
         var tags = new TreeMap<>(Map.of("role", "consul", "dc", datacenter));
@@ -103,7 +105,7 @@ record TestNode(
      * port before the test binds it. No port is returned twice, even in concurrent test JVMs: each
      * returned port is even, and is reserved by listening on the next odd port until the JVM exits.
      */
-    static int freePort() throws IOException {
+    public static int freePort() throws IOException {
         while (true) {
             int port = 10_000 + 2 * ThreadLocalRandom.current().nextInt(5_000);
             try {
@@ -157,7 +159,7 @@ record TestNode(
     }
 
     /** Simulates a killed process by cutting its connections without a graceful shutdown. */
-    static void kill(GossipMembership member) throws Exception {
+    public static void kill(GossipMembership member) throws Exception {
         member.protocol().datagrams().close();
         ((GossipTcp) member.protocol().getTransport()).clearConnections(false);
         member.close();

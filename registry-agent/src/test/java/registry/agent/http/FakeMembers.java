@@ -6,11 +6,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
-import registry.agent.gossip.KeyringOp;
-import registry.agent.gossip.KeyringReport;
 import registry.agent.gossip.Membership;
-import registry.agent.gossip.UserEvent;
-import registry.agent.gossip.UserEvents;
+import registry.agent.gossip.event.UserEvent;
+import registry.agent.gossip.event.UserEvents;
+import registry.agent.gossip.keyring.KeyringOp;
+import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.ApiException;
 import registry.api.Member;
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.agent.gossip.KeyringReport;
+import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.json.Json;
 
 /**

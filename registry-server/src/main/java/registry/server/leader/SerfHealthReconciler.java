@@ -55,7 +55,7 @@ import registry.server.state.StateStore;
  * preserved.
  *
  * <p>A failed member is reaped after {@code reconnect_timeout}. This class removes its node, and
- * {@code registry.agent.gossip.MemberTable} removes its gossip record.
+ * {@code registry.agent.gossip.member.MemberTable} removes its gossip record.
  */
 public final class SerfHealthReconciler {
     private static final Logger log = LoggerFactory.getLogger(SerfHealthReconciler.class);

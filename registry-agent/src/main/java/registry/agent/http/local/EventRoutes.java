@@ -9,7 +9,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
-import registry.agent.gossip.UserEvent;
+import registry.agent.gossip.event.UserEvent;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
 import registry.agent.http.route.ReadOptions;

@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.agent.gossip.UserEvent;
+import registry.agent.gossip.event.UserEvent;
 import registry.api.AgentService;
 import registry.api.json.Json;
 

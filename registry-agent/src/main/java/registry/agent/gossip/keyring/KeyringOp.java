@@ -1,0 +1,9 @@
+package registry.agent.gossip.keyring;
+
+/** An operation on the gossip keyring. */
+public enum KeyringOp {
+    LIST,
+    INSTALL,
+    USE,
+    REMOVE
+}

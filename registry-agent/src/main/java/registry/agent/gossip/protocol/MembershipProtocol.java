@@ -1,0 +1,755 @@
+package registry.agent.gossip.protocol;
+
+import java.net.InetSocketAddress;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import registry.agent.gossip.member.MemberRecord;
+import registry.agent.gossip.member.MemberTable;
+import registry.agent.gossip.protocol.Datagram.Kind;
+import registry.rpc.membership.MembershipView.State;
+
+/**
+ * A SWIM-style membership protocol, which maintains this node's view of the cluster. {@link
+ * FailureDetector} finds unresponsive processes, and {@link Dissemination} spreads the changes.
+ *
+ * <pre>
+ * STARTING --started--&gt; ALIVE --leave--&gt; LEAVING --exited--&gt; LEFT
+ *                        | ^                                  ^
+ *           unresponsive | | refutation or restart            |
+ *                        v |                                  |
+ *                       FAILED ---------force-leave-----------+
+ * </pre>
+ *
+ * <ol>
+ *   <li><b>Join.</b> The node contacts its seeds, obtains the member table, and checks that its own
+ *       name is not taken. Other members do not store its record until the node has handled {@link
+ *       ProtocolEvent.Started}. An agent that fails during startup therefore does not reset the
+ *       failure timer of its previous process.
+ *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
+ *       gossips the update. The member's neighbors also notify the servers directly.
+ *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the
+ *       member's neighbors probe the member themselves. Other nodes forward the update, wait
+ *       briefly for a refutation, and ping the member once if none arrives. Suspicion is local and
+ *       is not a state in the member record.
+ *   <li><b>Refute.</b> A member that learns that it was reported as failed announces a newer
+ *       version of its record, which overrides the report everywhere.
+ *   <li><b>Confirm.</b> Without a refutation, the member becomes FAILED, or LEFT if it was leaving.
+ *   <li><b>Reconnect and reap.</b> Failed members are contacted periodically, so that a partition
+ *       heals. Failed and left members are removed from the table when their TTL expires.
+ * </ol>
+ *
+ * <p>{@link #step} takes an event and returns the resulting actions. It uses no threads, sockets or
+ * system clock, so tests can simulate a cluster deterministically. This class is not thread-safe.
+ */
+public class MembershipProtocol {
+    private static final Logger log = LoggerFactory.getLogger(MembershipProtocol.class);
+    private static final long MAINTENANCE_INTERVAL_MILLIS = 1_000;
+
+    /**
+     * The interval between attempts to contact another process that has this node's name or node
+     * ID. Once the cluster has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies
+     * instead.
+     */
+    private static final long CLAIM_INTERVAL_MILLIS = 500;
+
+    private static final long ACCEPTED_CLAIM_INTERVAL_MILLIS = 10_000;
+
+    private final LocalNode node;
+    private final LocalClock clock;
+    private final MemberTable table;
+    private final NameConflictResolver nameConflict;
+    private final FailureDetector detector;
+    private final Dissemination dissemination;
+    private final Displacements displacements;
+    private final JoinPacer joinPacer;
+    private final Suspicions suspicions;
+
+    private boolean running;
+    private long nextMaintenance = Long.MIN_VALUE;
+    private long nextClaim = ProbeTarget.NEVER;
+
+    /** The last member that was reported to use this node's name or ID, or null if none was. */
+    private @Nullable MemberRecord conflictingMember;
+
+    /**
+     * Whether this node is waiting for a server to acknowledge its startup announcement. The node
+     * does not wait if it knew no live server at startup.
+     */
+    private boolean awaitsServerAck;
+
+    /** Whether the member table has changed during the current call of {@code step}. */
+    private boolean changed;
+
+    /** The number of live members, including this node. */
+    private int liveCount = 1;
+
+    private List<MemberRecord> failed = List.of();
+
+    /**
+     * The processes that were asked since the last tick to refute their failure. They are not asked
+     * again before the next tick, because their responses may be in this node's backlog.
+     */
+    private final Set<UUID> notifiedSinceTick = new HashSet<>();
+
+    /** The neighbors that have not yet acknowledged that this node is leaving. */
+    private final Set<UUID> pendingLeaveAcks = new HashSet<>();
+
+    public MembershipProtocol(LocalNode node, NameConflictResolver nameConflict) {
+        this.node = node;
+        this.clock = node.clock;
+        this.table = node.table;
+        this.nameConflict = nameConflict;
+        this.detector = new FailureDetector(node);
+        this.dissemination = new Dissemination(node, detector);
+        this.displacements = new Displacements(node);
+        this.joinPacer = new JoinPacer(node, dissemination);
+        this.suspicions = new Suspicions(clock);
+    }
+
+    /**
+     * Processes one event and returns the actions to execute. The first event must be a {@link
+     * ProtocolEvent.Tick}.
+     *
+     * @param time the monotonic time in milliseconds
+     */
+    public List<ProtocolAction> step(long time, ProtocolEvent event) {
+        long delay = clock.advance(time, running ? nextDeadline() : time);
+        if (delay > FailureDetector.SUSPECT_TIMEOUT_MILLIS) {
+            node.log(
+                    Level.WARN,
+                    "gossip was stalled because this process was paused or overloaded: duration_millis=%d",
+                    delay);
+            suspicions.reset();
+        }
+        switch (event) {
+            case ProtocolEvent.Tick tick -> onTick(tick.wallMillis());
+            case ProtocolEvent.Backlog _ -> {
+                detector.sendHeartbeats();
+                suspicions.postpone();
+            }
+            case ProtocolEvent.Seeds found -> joinPacer.startAttempt(found.seeds());
+            case ProtocolEvent.Started _ -> onStarted();
+            case ProtocolEvent.Packet packet -> onDatagram(packet.datagram(), packet.from());
+            case ProtocolEvent.Ping ping -> onPing(ping.from(), ping.wantsAck());
+            case ProtocolEvent.Message message -> onMessage(message.from(), message.message());
+            case ProtocolEvent.ConnectionLost lost -> detector.onConnectionLost(lost.address());
+            case ProtocolEvent.Refused refused -> onRefused(refused.address());
+            case ProtocolEvent.Broadcast broadcast ->
+                    dissemination.broadcast(node.id(), broadcast.message());
+            case ProtocolEvent.Publish facts -> {
+                node.publish(facts.facts());
+                announce();
+            }
+            case ProtocolEvent.Leave leave -> leave();
+            case ProtocolEvent.ForceLeave request -> forceLeave(request.name(), request.prune());
+        }
+        displacements.takeUnrefuted().forEach(update -> apply(update, null, true));
+        if (changed) {
+            changed = false;
+            List<MemberRecord> all = table.all();
+            // Compare member tables with each new neighbor. The comparison also opens a TCP
+            // connection to the neighbor. If the neighbor later exits, the closed connection alerts
+            // this node immediately.
+            detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
+                    .forEach(dissemination::compare);
+            failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
+            liveCount = Math.max(1, (int) all.stream().filter(MemberRecord::isLive).count());
+            node.emit(new ProtocolAction.Changed());
+        }
+        if (clock.now() >= dissemination.nextFlushAt()) {
+            dissemination.flush();
+        }
+        return node.takeActions();
+    }
+
+    private void onTick(long wallMillis) {
+        clock.setWall(wallMillis);
+        notifiedSinceTick.clear();
+        long now = clock.now();
+        if (!running) {
+            running = true;
+            announce();
+        }
+        if (now >= joinPacer.nextSeedAt()) {
+            joinPacer.contactNextSeed(failed);
+        }
+        if (now >= nextMaintenance) {
+            nextMaintenance = now + MAINTENANCE_INTERVAL_MILLIS;
+            runMaintenance();
+        }
+        dissemination.tick();
+        if (now >= nextClaim) {
+            claimName();
+        }
+        suspicions.tick(
+                // Ping the stored address, because the address in a report could be forged.
+                failure -> table.findByProcess(failure.process()).ifPresent(detector::pingOnce),
+                failure -> apply(failure, null, false));
+        detector.tick().forEach(this::onFailure);
+    }
+
+    private void runMaintenance() {
+        List<ProbeTarget> neighbors = detector.neighbors();
+        if (!neighbors.isEmpty()) {
+            nameConflict.onNeighborsPresent(time());
+        }
+        if (node.isStarting()) {
+            // Other members send no updates to a node that is still starting, so it has to poll.
+            node.sample(1, table.all(), MemberRecord::isLive).forEach(dissemination::compare);
+        }
+        reconnect();
+        changed |= table.reap(clock.wall());
+    }
+
+    /**
+     * Returns the monotonic time by which the next {@link ProtocolEvent.Tick} must be delivered.
+     */
+    public long wakeAt() {
+        return clock.toMonotonic(nextDeadline());
+    }
+
+    private long nextDeadline() {
+        long next = Math.min(detector.wakeAt(), dissemination.nextFlushAt());
+        next = Math.min(next, Math.min(joinPacer.nextSeedAt(), nextClaim));
+        return Math.min(next, suspicions.nextDeadline());
+    }
+
+    public long time() {
+        return clock.toMonotonic(clock.now());
+    }
+
+    // Joining and leaving
+
+    /**
+     * Announces this node. The servers are notified directly, because they need this node's record
+     * to authorize its requests.
+     */
+    private void onStarted() {
+        log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
+        node.markStarted();
+        announce();
+        List<MemberRecord> servers =
+                table.liveExcept(node.id()).stream().filter(MemberRecord::server).toList();
+        servers.forEach(server -> dissemination.send(server, List.of()));
+        awaitsServerAck = !servers.isEmpty();
+        if (!awaitsServerAck) {
+            node.emit(new ProtocolAction.Announced());
+        }
+    }
+
+    /**
+     * Tries to reconnect to a random failed member by sending the member its own FAILED record. If
+     * the member is running and was only partitioned, it refutes the record.
+     *
+     * <p>Every node calls this method once a second, but sends the record only with probability
+     * {@code failed members / live members}. The cluster as a whole therefore contacts each failed
+     * member at most about once a second.
+     */
+    private void reconnect() {
+        if (!failed.isEmpty() && node.random.nextInt(liveCount) < failed.size()) {
+            node.sample(1, failed, any -> true).forEach(this::requestRefutation);
+        }
+    }
+
+    /** Creates a new version of this node's record and queues it to be sent to the neighbors. */
+    private void announce() {
+        MemberRecord localRecord = node.nextVersion();
+        table.putLocal(localRecord);
+        changed = true;
+        dissemination.enqueue(localRecord, null, false);
+    }
+
+    /**
+     * Announces that this node is leaving, and then pings each neighbor over TCP. TCP preserves
+     * order, so a response shows that the announcement has arrived.
+     */
+    private void leave() {
+        log.debug(
+                "local member state changed: from={} to={}", node.record().state(), State.LEAVING);
+        node.markLeaving();
+        announce();
+        dissemination.flush();
+        for (ProbeTarget peer : detector.neighbors()) {
+            pendingLeaveAcks.add(peer.id);
+            node.emit(new ProtocolAction.Ping(peer.address, true));
+        }
+        if (pendingLeaveAcks.isEmpty()) {
+            node.emit(new ProtocolAction.Left());
+        }
+    }
+
+    private void forceLeave(String name, boolean prune) {
+        MemberRecord known = table.find(name).orElse(null);
+        if (known == null || known.state() == State.ALIVE || known.state() == State.STARTING) {
+            return;
+        }
+        MemberRecord left = known.withState(State.LEFT, clock.wall());
+        apply(prune ? left.markPruned() : left, null, true);
+    }
+
+    // Incoming messages
+
+    private void onDatagram(Datagram datagram, InetSocketAddress from) {
+        if (!isForThisProcess(datagram)) {
+            return;
+        }
+        if (datagram.kind() == Kind.SUSPECT) {
+            table.findByProcess(datagram.target())
+                    .filter(MemberRecord::isLive)
+                    .map(member -> member.withState(State.FAILED, clock.wall()))
+                    .ifPresent(failure -> onUpdate(failure, datagram.source()));
+            return;
+        }
+        onAlive(datagram.source());
+        detector.onDatagram(datagram, from);
+    }
+
+    /**
+     * Returns whether a datagram is addressed to this process. A datagram that is addressed to
+     * another process may be a replay.
+     */
+    private boolean isForThisProcess(Datagram datagram) {
+        return datagram.receiver().equals(node.id());
+    }
+
+    private void onPing(UUID from, boolean wantsAck) {
+        onAlive(from);
+        if (wantsAck) {
+            table.findByProcess(from)
+                    .map(MemberRecord::socketAddress)
+                    .ifPresent(address -> node.emit(new ProtocolAction.Ping(address, false)));
+            return;
+        }
+        detector.onAck(from);
+        if (awaitsServerAck && table.findByProcess(from).filter(MemberRecord::server).isPresent()) {
+            awaitsServerAck = false;
+            nameConflict.accept();
+            node.emit(new ProtocolAction.Announced());
+        }
+        if (pendingLeaveAcks.remove(from) && pendingLeaveAcks.isEmpty()) {
+            node.emit(new ProtocolAction.Left());
+        }
+    }
+
+    private void onRefused(InetSocketAddress address) {
+        detector.onRefused(address);
+        if (conflictingMember != null && address.equals(conflictingMember.socketAddress())) {
+            nameConflict.onHolderDown();
+        }
+    }
+
+    /**
+     * Handles evidence that an agent process is alive, and clears any suspicion of that process. If
+     * the member table lists the process as failed or left, this node sends the process its member
+     * record, so that the process can refute that state.
+     */
+    private void onAlive(UUID process) {
+        MemberRecord member = table.findByProcess(process).orElse(null);
+        boolean wasPinged = suspicions.wasPinged(process);
+        MemberRecord cleared = suspicions.remove(process);
+        if (cleared != null) {
+            if (wasPinged) {
+                suspicions.markDisproved(cleared);
+                // No refutation has arrived, so the member may not have received the report.
+                dissemination.send(member, List.of(cleared));
+            }
+            log.debug("suspect member responded: node={}", cleared.name());
+        }
+        boolean hasReconnected = detector.onAlive(process);
+        if (member != null && !member.isLive()) {
+            if (notifiedSinceTick.add(process)) {
+                requestRefutation(member);
+            }
+        } else if (member != null && hasReconnected) {
+            // When two processes connect to each other simultaneously, one connection is closed
+            // and its messages may be lost. Compare the member tables to recover the lost updates.
+            dissemination.compare(member);
+        }
+    }
+
+    /**
+     * Handles a TCP message. One message can combine a join request, a broadcast, records of other
+     * members, the sender's own record and a table comparison.
+     */
+    private void onMessage(UUID from, GossipMessage message) {
+        MemberRecord self = message.self();
+        if (from.equals(node.id())
+                || !message.isFor(node.record().id())
+                || self != null && !self.isWellFormed(clock.wall())) {
+            return;
+        }
+        // In a forwarded broadcast, message.self() describes the member that created the broadcast,
+        // not the member that forwarded it.
+        MemberRecord senderRecord = self != null && self.process().equals(from) ? self : null;
+        // A join request is handled before the datacenter is checked, so that the sender can report
+        // why its join failed.
+        if (senderRecord != null && message.envelope() != null) {
+            onEnvelope(senderRecord, message.envelope());
+        }
+        if (self != null && !isUsable(self)) {
+            return;
+        }
+        MemberRecord sender =
+                senderRecord != null ? senderRecord : table.findByProcess(from).orElse(null);
+        List<MemberRecord> members =
+                message.members().stream()
+                        .filter(member -> member.state() != State.STARTING && isUsable(member))
+                        .toList();
+        dissemination.broadcast(from, message);
+        if (message.keyringResponse() != null) {
+            node.emit(
+                    new ProtocolAction.Deliver(
+                            GossipMessage.keyringResponse(message.keyringResponse())));
+        }
+        MemberRecord before = node.record();
+        members.forEach(member -> onUpdate(member, from));
+        boolean hasRefuted =
+                !node.record().equals(before) || members.stream().anyMatch(node::isReportedDead);
+        List<MemberRecord> refutations = refutations(members);
+        if (hasRefuted || !refutations.isEmpty()) {
+            // Correct the sender directly, before its failure reports take effect.
+            dissemination.send(sender, refutations);
+        }
+        if (senderRecord != null) {
+            onSenderRecord(senderRecord, message.upMillis(), message.wantsTable());
+        } else if (message.wantsTable()) {
+            dissemination.send(sender, List.of());
+        }
+        if (!message.members().isEmpty()) {
+            nameConflict.onMembersReceived();
+        }
+        // Compare the tables only after the message's records have been merged.
+        if (message.comparison() != null) {
+            dissemination.onComparison(sender, message.comparison(), members);
+        }
+        onAlive(from);
+    }
+
+    /** Returns whether a received record is well formed and belongs to this datacenter. */
+    private boolean isUsable(MemberRecord record) {
+        return record.isWellFormed(clock.wall())
+                && record.datacenter().equals(node.record().datacenter());
+    }
+
+    /** Responds to a join request, or passes a join response to the agent. */
+    private void onEnvelope(MemberRecord sender, GossipMessage.Envelope envelope) {
+        if (envelope.joinAddress().isEmpty()) {
+            return;
+        }
+        if (envelope.to().isEmpty()) {
+            dissemination.respondToJoin(sender, envelope.joinAddress());
+        } else {
+            node.emit(new ProtocolAction.JoinResponse(envelope.joinAddress(), sender));
+        }
+        if (!isUsable(sender)) {
+            node.emit(new ProtocolAction.WrongDatacenter(sender));
+        }
+    }
+
+    /**
+     * Handles the sender's own record in a received message. Stores the record unless the sender is
+     * still starting. If the sender requested the full member table, sends the table, subject to a
+     * rate limit.
+     *
+     * <p>Both steps are skipped if another live process has the sender's name or node ID. A
+     * sender's own earlier process, from before a restart, does not count as a conflict.
+     */
+    private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
+        if (record.conflictsWith(node.record())) {
+            onNameConflict(record, upMillis);
+            return;
+        }
+        for (MemberRecord holder : table.findConflicts(record)) {
+            if (!record.replaces(holder)) {
+                // Notify the sender that its name or ID is taken, and probe the holder in case it
+                // has exited. If both have the same address, skip the probe: the message is usually
+                // a delayed one from an earlier process.
+                dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
+                if (!record.sharesAddress(holder)) {
+                    detector.probeNameHolder(holder);
+                }
+                return;
+            }
+        }
+        if (record.state() != State.STARTING) {
+            storeSenderRecord(record);
+        }
+        if (wantsTable && joinPacer.tryAcquireTableSend(record.process())) {
+            dissemination.compare(record, 1, table.all());
+        }
+    }
+
+    private void storeSenderRecord(MemberRecord record) {
+        boolean isNewProcess = table.findByProcess(record.process()).isEmpty();
+        onUpdate(record, record.process());
+        MemberRecord stored = table.find(record.name()).orElse(record);
+        if (isNewProcess && isServer() && stored.equals(record)) {
+            node.emit(
+                    new ProtocolAction.Ping(Objects.requireNonNull(record.socketAddress()), false));
+        } else if (isContradiction(stored, record)) {
+            dissemination.send(record, GossipMessage.of(null, 0, List.of(stored)));
+        }
+    }
+
+    /** Returns whether the stored record is one that the sender must refute. */
+    private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
+        return stored.isLive()
+                && stored.process().equals(sent.process())
+                && !stored.equals(sent)
+                && !MemberTable.supersedes(sent, stored);
+    }
+
+    // Suspicion, refutation and confirmation
+
+    private void onFailure(ProbeTarget peer) {
+        node.log(
+                Level.INFO,
+                "gossip member is unresponsive: node=%s address=%s silent_millis=%d "
+                        + "connection_refused=%b",
+                peer.name,
+                peer.address,
+                clock.now() - peer.aliveAt,
+                detector.isRefused(peer));
+        node.emit(new ProtocolAction.Disconnect(peer.address));
+        if (peer.isNeighbor) {
+            dissemination.reportToServers(peer);
+        }
+        confirm(peer.id, detector.isRefused(peer));
+    }
+
+    /**
+     * Marks the member with the given process ID as failed. If the member had announced that it was
+     * leaving, marks it as left instead.
+     *
+     * @param isRefused whether the process is known to have exited while its host is still up, for
+     *     example because the host refused a connection
+     */
+    private void confirm(UUID process, boolean isRefused) {
+        table.findByProcess(process)
+                .filter(MemberRecord::isLive)
+                .ifPresent(member -> {
+                    boolean hasLeft = member.state() == State.LEAVING;
+                    State state = hasLeft ? State.LEFT : State.FAILED;
+                    MemberRecord departed = member.withState(state, clock.wall());
+                    apply(isRefused ? departed.markExited() : departed, null, true);
+                });
+    }
+
+    /**
+     * Handles a member record that was received through gossip. A report that a live member has
+     * failed or left is not applied immediately. Instead, the member becomes a suspect and has time
+     * to refute the report.
+     *
+     * <p>Only servers and the suspect's neighbors probe the suspect repeatedly, because a busy
+     * member could not respond to that many probes from hundreds of nodes. All other nodes wait for
+     * a refutation and ping the suspect only once; see {@link Suspicions}.
+     */
+    private void onUpdate(MemberRecord update, UUID from) {
+        if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {
+            onUpdateOfSelf(update);
+            return;
+        }
+        if (!table.isNewer(update)) {
+            return;
+        }
+        MemberRecord known = table.findByProcess(update.process()).orElse(null);
+        if (known != null && !known.name().equals(update.name())) {
+            return; // A process never changes its name, so this update is invalid.
+        }
+        MemberRecord displaced = table.displacedBy(update).orElse(null);
+        if (displaced != null) {
+            if (displacements.hold(update, displaced)) {
+                dissemination.send(displaced, List.of(update));
+            }
+        } else if (update.isLive() || known == null || !known.isLive()) {
+            apply(update, from, true);
+        } else if (isServer() || detector.isNeighbor(update.process())) {
+            suspect(known, update);
+        } else if (suspicions.add(update)) {
+            log.debug(
+                    "marking member as suspect after a gossip report: node={} reported_state={}",
+                    update.name(),
+                    update.state());
+            if (!suspicions.isDisproved(update)) {
+                dissemination.enqueue(update, from, false);
+            }
+        }
+    }
+
+    private boolean isServer() {
+        return node.record().server();
+    }
+
+    /**
+     * Returns the stored records that refute outdated reports in {@code records}. A report that a
+     * member is not live is outdated if this node has a newer record in which the member is live.
+     * This node's own record is never returned.
+     */
+    private List<MemberRecord> refutations(List<MemberRecord> records) {
+        return records.stream()
+                .filter(record -> !record.isLive() && !table.isNewer(record))
+                .flatMap(record -> table.findByProcess(record.process()).stream())
+                .filter(known -> known.isLive() && !known.process().equals(node.id()))
+                .toList();
+    }
+
+    /**
+     * Starts probing a member that was reported as failed. If the member was not already a suspect,
+     * this method also sends the report to the member so that the member can refute it.
+     */
+    private void suspect(MemberRecord member, MemberRecord failure) {
+        if (detector.suspect(member)) {
+            requestRefutation(failure);
+        }
+    }
+
+    private void requestRefutation(MemberRecord failure) {
+        dissemination.send(failure, List.of(failure));
+    }
+
+    /**
+     * Merges a record into the member table, unless it is outdated.
+     *
+     * @param from the process that sent the record, or null if this node created the record or has
+     *     delayed applying it
+     * @param shouldGossip whether to forward the record to the neighbors
+     */
+    private void apply(MemberRecord update, @Nullable UUID from, boolean shouldGossip) {
+        List<MemberRecord> conflicts = table.findConflicts(update);
+        MemberRecord known = table.findByProcess(update.process()).orElse(null);
+        if (!table.merge(update, clock.wall())) {
+            return;
+        }
+        changed = true;
+        detector.endSuspicion(update.process());
+        boolean wasAlive = known != null && known.isLive();
+        boolean wasSuspect = suspicions.remove(update.process()) != null;
+        boolean isRefutation = wasSuspect || known != null && !wasAlive;
+        if (wasSuspect && update.isLive()) {
+            log.debug("member that was suspected of failing is alive: node={}", update.name());
+        }
+        if (known == null || known.state() != update.state()) {
+            log.debug(
+                    "member state changed: node={} from={} to={} incarnation={} version={}",
+                    update.name(),
+                    known == null ? "NONE" : known.state(),
+                    update.state(),
+                    update.incarnation(),
+                    update.version());
+        }
+        if (known != null && wasAlive != update.isLive()) {
+            boolean hasFailed = update.state() == State.FAILED;
+            String departure = hasFailed ? "failed" : "left";
+            node.log(
+                    hasFailed ? Level.WARN : Level.INFO,
+                    "gossip member %s: node=%s address=%s:%d",
+                    wasAlive ? departure : "recovered",
+                    update.name(),
+                    update.address(),
+                    update.port());
+        }
+        if (shouldGossip) {
+            dissemination.enqueue(update, from, update.state() == State.ALIVE && !isRefutation);
+        }
+        for (MemberRecord earlier : conflicts) {
+            if (update.replaces(earlier)) {
+                // Mark the earlier process as failed or left. This is needed only if that process
+                // had a different name, because otherwise the update has already replaced its
+                // record.
+                confirm(earlier.process(), true);
+            }
+        }
+    }
+
+    // Name conflicts
+
+    /**
+     * Handles a gossiped record of this process, or of another process with this node's name or ID.
+     * Refutes the record if necessary. If the record describes a live process at another address,
+     * also contacts that process to resolve the name conflict.
+     */
+    private void onUpdateOfSelf(MemberRecord update) {
+        if (update.process().equals(node.id())
+                || isPreviousLocalProcess(update)
+                || !update.isLive()) {
+            if (node.prepareRefutation(update)) {
+                log.debug(
+                        "refuting incorrect gossip about the local node: reported_state={} "
+                                + "reported_incarnation={} reported_version={}",
+                        update.state(),
+                        update.incarnation(),
+                        update.version());
+                announce();
+                suspicions.reset();
+            }
+        } else {
+            // The record may be stale, because the process that it describes may have exited
+            // without the sender noticing. Contact that process to find out whether it is still
+            // running.
+            dissemination.requestTable(update);
+            MemberRecord older = node.olderNameHolder;
+            boolean hasYielded = older != null && older.process().equals(update.process());
+            if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
+                announce();
+            }
+            nameConflict.onConflictReported(time());
+            scheduleClaim(update);
+        }
+    }
+
+    /**
+     * Handles a direct message from another process that has this node's name or ID. The process
+     * with the longer uptime keeps the name. A message from this node's own address is ignored,
+     * because its sender is this node's previous process.
+     */
+    private void onNameConflict(MemberRecord record, long upMillis) {
+        if (isPreviousLocalProcess(record)) {
+            return;
+        }
+        if (upMillis < clock.upMillis()) {
+            dissemination.send(record, List.of());
+            if (node.prepareRefutation(record)) {
+                announce();
+            }
+            return;
+        }
+        node.olderNameHolder = record;
+        if (nameConflict.onClaim(time())) {
+            node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
+        } else if (nameConflict.isAccepted()) {
+            String line =
+                    "node name conflict; this agent keeps running but is not visible to "
+                            + "other members: ";
+            node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
+        }
+        scheduleClaim(record);
+    }
+
+    private boolean isPreviousLocalProcess(MemberRecord record) {
+        return record.sharesAddress(node.record());
+    }
+
+    private void scheduleClaim(MemberRecord holder) {
+        long interval =
+                nameConflict.isAccepted() ? ACCEPTED_CLAIM_INTERVAL_MILLIS : CLAIM_INTERVAL_MILLIS;
+        conflictingMember = holder;
+        nextClaim = Math.min(nextClaim, clock.now() + interval);
+    }
+
+    /**
+     * Contacts the process that has this node's name or ID, to check whether it is still running.
+     */
+    private void claimName() {
+        nextClaim = ProbeTarget.NEVER;
+        if (conflictingMember != null) {
+            dissemination.requestTable(conflictingMember);
+        }
+    }
+}

@@ -1,0 +1,165 @@
+package registry.agent.gossip.protocol;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+
+/**
+ * The resolver that decides whether this node may keep its name and node ID. There are two kinds of
+ * evidence for a conflict:
+ *
+ * <ul>
+ *   <li>A <em>report</em> is another member's statement that the name is taken. Reports only delay
+ *       startup, because the reporter may not know yet that the name's holder has exited.
+ *   <li>A <em>claim</em> is a direct message from an older process that has the same name or node
+ *       ID and a different address. If claims continue for {@link #CONFLICT_TIMEOUT_MILLIS}, this
+ *       node must stop, unless the cluster has already accepted it.
+ * </ul>
+ *
+ * <p>All times are in milliseconds. This class is thread-safe.
+ */
+public final class NameConflictResolver {
+    private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
+
+    /**
+     * How long a conflict remains active after the last evidence of it has arrived. Until the
+     * cluster has accepted this node, a conflict causes a new report or claim about every 500 ms.
+     */
+    private static final long QUIET_PERIOD_MILLIS = 2_500;
+
+    /**
+     * How long an older process must keep claiming this node's name or ID before this node stops. A
+     * node that the cluster has already accepted keeps running. This timeout also limits how long
+     * conflict reports can delay startup. It is longer than the time that the failure detector
+     * needs to mark a silent process as failed.
+     */
+    private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
+
+    @GuardedBy("this")
+    private final Dispute reports = new Dispute();
+
+    @GuardedBy("this")
+    private final Dispute claims = new Dispute();
+
+    @GuardedBy("this")
+    private boolean receivedMembers;
+
+    @GuardedBy("this")
+    private long metOthersAt;
+
+    @GuardedBy("this")
+    private boolean metOthers;
+
+    @GuardedBy("this")
+    private boolean accepted;
+
+    /**
+     * An ongoing series of conflict reports or claims, described by the times of its first and its
+     * most recent message. A gap of more than {@link #QUIET_PERIOD_MILLIS} starts a new series.
+     */
+    private static final class Dispute {
+        static final long NEVER = Long.MIN_VALUE / 2;
+
+        private long since;
+        private long last = NEVER;
+
+        void add(long now) {
+            if (!isActive(now)) {
+                since = now;
+            }
+            last = now;
+        }
+
+        boolean isActive(long now) {
+            return now - last <= QUIET_PERIOD_MILLIS;
+        }
+
+        boolean hasTimedOut(long now) {
+            return now - since > CONFLICT_TIMEOUT_MILLIS;
+        }
+    }
+
+    /**
+     * Records that this node has received member records from the cluster. Startup waits for these
+     * records, because they would reveal a name conflict.
+     */
+    synchronized void onMembersReceived() {
+        receivedMembers = true;
+    }
+
+    /**
+     * Records that this node currently has neighbors. The node counts as accepted by the cluster
+     * 10.5 seconds after it first had neighbors, unless an older process is claiming its name or
+     * ID. An accepted node keeps running if a name conflict occurs.
+     */
+    synchronized void onNeighborsPresent(long now) {
+        if (!metOthers) {
+            metOthers = true;
+            metOthersAt = now;
+        }
+        if (now - metOthersAt > CONFLICT_TIMEOUT_MILLIS + QUIET_PERIOD_MILLIS
+                && !claims.isActive(now)) {
+            accepted = true;
+        }
+    }
+
+    /**
+     * Records that a server has stored this node's record. From then on, a name conflict no longer
+     * stops this node.
+     */
+    synchronized void accept() {
+        accepted = true;
+    }
+
+    public synchronized boolean hasMetOthers() {
+        return metOthers || receivedMembers;
+    }
+
+    synchronized boolean isAccepted() {
+        return accepted;
+    }
+
+    /**
+     * Records that another member has reported a different process with this node's name or ID.
+     * Startup is then delayed for at most {@link #CONFLICT_TIMEOUT_MILLIS}. The delay ends earlier
+     * if the reports stop or if a connection to the other process is refused.
+     */
+    synchronized void onConflictReported(long now) {
+        reports.add(now);
+        receivedMembers = true;
+    }
+
+    /**
+     * Discards the conflict reports after a connection to the conflicting process was refused. The
+     * refusal shows that the process has exited and no longer uses this node's name or ID.
+     */
+    synchronized void onHolderDown() {
+        reports.last = Dispute.NEVER;
+    }
+
+    /**
+     * Records that an older process at another address has claimed this node's name or ID.
+     *
+     * @return whether this node must stop, because the claims have continued for too long and the
+     *     cluster has not accepted this node
+     */
+    synchronized boolean onClaim(long now) {
+        claims.add(now);
+        receivedMembers = true;
+        return !accepted && claims.hasTimedOut(now);
+    }
+
+    /**
+     * Returns whether startup may continue. A claim blocks startup for as long as it is repeated. A
+     * report may be outdated, so it blocks startup for at most {@link #CONFLICT_TIMEOUT_MILLIS}.
+     *
+     * @param expectsOthers whether other members may exist. If true, startup also waits up to one
+     *     second to receive their member records.
+     * @param since the time at which this node started to wait
+     */
+    public synchronized boolean canProceed(long now, boolean expectsOthers, long since) {
+        boolean doneWaiting =
+                !expectsOthers || receivedMembers || now - since >= MEMBER_LIST_TIMEOUT_MILLIS;
+        boolean disputed =
+                claims.isActive(now) || (reports.isActive(now) && !reports.hasTimedOut(now));
+        return doneWaiting && !disputed;
+    }
+}

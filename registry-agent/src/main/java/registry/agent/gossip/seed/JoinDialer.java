@@ -1,0 +1,86 @@
+package registry.agent.gossip.seed;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.NoRouteToHostException;
+import java.net.SocketTimeoutException;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import registry.agent.gossip.encryption.GossipSockets;
+import registry.agent.gossip.protocol.Seed;
+import registry.agent.gossip.transport.GossipTcp;
+import registry.api.ApiException;
+import registry.common.net.HostPort;
+import registry.common.net.IpAddresses;
+import registry.rpc.encryption.HandshakeRejectedException;
+
+/**
+ * A helper for {@code join} requests. It checks each requested address for a reachable agent, and
+ * adds the reachable addresses to {@link RetryJoin}. Errors use Consul's format.
+ */
+public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
+    /**
+     * Connects to each address in turn, and returns the addresses at which an agent responded.
+     * Blocks until all addresses have been tried.
+     *
+     * @throws ApiException if no agent responded. The message contains one error for each address.
+     */
+    public List<Seed> dialAll(List<String> addresses) {
+        List<Seed> reachable = new ArrayList<>();
+        List<String> errors = new ArrayList<>();
+        for (String address : addresses) {
+            try {
+                reachable.add(Seed.joinAddress(dial(address)));
+                seeds.add(address);
+            } catch (IOException e) {
+                errors.add(e.getMessage());
+            }
+        }
+        if (reachable.isEmpty()) {
+            throw failure(errors);
+        }
+        return reachable;
+    }
+
+    /** Returns the error for a join in which every address failed. */
+    static ApiException failure(List<String> errors) {
+        String count = errors.size() == 1 ? "1 error" : errors.size() + " errors";
+        return ApiException.rejected(
+                "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
+    }
+
+    private InetSocketAddress dial(String address) throws IOException {
+        String host = HostPort.parse(address, 0).host();
+        InetSocketAddress target;
+        try {
+            target = seeds.resolve(address).getFirst();
+        } catch (UnknownHostException e) {
+            throw new IOException(
+                    "Failed to resolve " + host + ": lookup " + host + ": no such host", e);
+        }
+        try {
+            sockets.probe(target, GossipTcp.CONNECT_TIMEOUT_MILLIS);
+            return target;
+        } catch (HandshakeRejectedException e) {
+            throw new IOException("Failed to join " + host + ": " + e.getMessage(), e);
+        } catch (IOException e) {
+            String reason =
+                    switch (e) {
+                        case ConnectException _ -> "connect: connection refused";
+                        case NoRouteToHostException _ -> "connect: no route to host";
+                        case SocketTimeoutException _ -> "i/o timeout";
+                        case EOFException _ ->
+                                "the peer closed the connection; check that the address is a gossip port";
+                        default -> Objects.requireNonNullElse(e.getMessage(), e.toString());
+                    };
+            throw new IOException(
+                    "Failed to join %s: dial tcp %s: %s"
+                            .formatted(host, IpAddresses.withPort(host, target.getPort()), reason),
+                    e);
+        }
+    }
+}

@@ -1,0 +1,282 @@
+package registry.agent.gossip.seed;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.gossip.member.MemberRecord;
+import registry.agent.gossip.protocol.Seed;
+import registry.api.json.Json;
+import registry.common.net.HostPort;
+import registry.common.os.DurableFiles;
+
+/**
+ * The source of seeds, which are the addresses at which other members may be found. Seeds come from
+ * the configuration, from {@code join} requests, and from the member file in the data directory.
+ * Host names are resolved again for every join attempt.
+ *
+ * <p>The member file stores the last known members and the incarnation number with which the agent
+ * last started. After a restart, the agent uses a higher number, even if the clock has moved
+ * backward.
+ *
+ * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
+ */
+public final class RetryJoin {
+    private static final Logger LOG = LoggerFactory.getLogger(RetryJoin.class);
+
+    private final Resolver resolver;
+    private final int port;
+
+    @GuardedBy("this")
+    private final Set<String> names;
+
+    private final @Nullable Path file;
+    private final Predicate<InetSocketAddress> isSelf;
+    private final long incarnation;
+
+    /** The last known members. */
+    private volatile List<Seed> remembered;
+
+    @GuardedBy("this")
+    private boolean isForgotten;
+
+    private final Object fileLock = new Object();
+
+    /** A resolver from host names to IP addresses. */
+    public interface Resolver {
+        InetAddress[] resolve(String host) throws UnknownHostException;
+    }
+
+    /** The JSON content of the member file. */
+    public record MemberFile(long incarnation, Map<String, String> members) {}
+
+    /**
+     * Loads the member file and chooses the incarnation of this process.
+     *
+     * @param resolver the DNS resolver, which is {@link InetAddress#getAllByName} except in tests
+     * @param names the join addresses, as {@code host}, {@code host:port} or {@code [v6]:port}
+     * @param port the port for addresses that do not specify one
+     * @param file the member file, or null to store nothing
+     * @param isSelf a predicate that is true for this node's own addresses, which are not used as
+     *     seeds
+     */
+    public RetryJoin(
+            Resolver resolver,
+            List<String> names,
+            int port,
+            @Nullable Path file,
+            Predicate<InetSocketAddress> isSelf) {
+        this.resolver = resolver;
+        this.names = new LinkedHashSet<>(names);
+        this.port = port;
+        this.file = file;
+        this.isSelf = isSelf;
+        MemberFile saved = read(file);
+        remembered = toSeeds(saved.members());
+        incarnation = Math.max(System.currentTimeMillis(), saved.incarnation() + 1);
+    }
+
+    private List<Seed> toSeeds(Map<String, String> nodeIdsByAddress) {
+        List<Seed> seeds = new ArrayList<>();
+        nodeIdsByAddress.forEach((text, nodeId) -> {
+            try {
+                seeds.add(new Seed(parseLiteral(text), nodeId));
+            } catch (IOException | IllegalArgumentException e) {
+                LOG.warn(
+                        "ignoring invalid address of a last known member: file={} address={}",
+                        file,
+                        text);
+            }
+        });
+        return seeds.stream().filter(seed -> !isSelf.test(seed.address())).toList();
+    }
+
+    /** Parses an IP address with an optional port, without a DNS lookup. */
+    private InetSocketAddress parseLiteral(String text) throws IOException {
+        HostPort hostPort = HostPort.parse(text, port);
+        return new InetSocketAddress(InetAddress.ofLiteral(hostPort.host()), hostPort.port());
+    }
+
+    private static MemberFile read(@Nullable Path file) {
+        if (file == null || !Files.exists(file)) {
+            return new MemberFile(0, Map.of());
+        }
+        try {
+            return Json.read(Files.readAllBytes(file), MemberFile.class);
+        } catch (IOException | UncheckedIOException e) {
+            LOG.warn(
+                    "failed to read last known members: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
+            return new MemberFile(0, Map.of());
+        }
+    }
+
+    /**
+     * Returns the initial incarnation of this process. It is greater than the initial incarnation
+     * of every earlier process that used the same data directory.
+     */
+    public long incarnation() {
+        return incarnation;
+    }
+
+    synchronized void add(String name) {
+        names.add(name);
+    }
+
+    /**
+     * Returns whether any remembered member or join address could refer to another node. A join
+     * address that is this node's own IP address and port is ignored. A host name always counts,
+     * because it may resolve to more addresses later.
+     */
+    public boolean hasOthers() {
+        return !remembered.isEmpty() || !names().stream().allMatch(this::isLocalAddress);
+    }
+
+    private boolean isLocalAddress(String name) {
+        try {
+            return isSelf.test(parseLiteral(name));
+        } catch (IOException | IllegalArgumentException e) {
+            return false;
+        }
+    }
+
+    private synchronized List<String> names() {
+        return List.copyOf(names);
+    }
+
+    /**
+     * Returns the seeds for the join addresses and the remembered members, skipping this node's own
+     * addresses and names that cannot be resolved. May block on DNS lookups.
+     */
+    List<Seed> seeds() {
+        Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
+        addresses().forEach(address -> seeds.put(address, Seed.joinAddress(address)));
+        remembered.forEach(seed -> seeds.putIfAbsent(seed.address(), seed));
+        return List.copyOf(seeds.values());
+    }
+
+    /**
+     * Resolves the join addresses, skipping this node's addresses and names that cannot be
+     * resolved. May block on DNS lookups.
+     */
+    Set<InetSocketAddress> addresses() {
+        Set<InetSocketAddress> resolved = resolveAll();
+        resolved.removeIf(isSelf);
+        return resolved;
+    }
+
+    /** Returns whether a join address resolves to this node. May block on DNS lookups. */
+    public boolean includesSelf() {
+        return resolveAll().stream().anyMatch(isSelf);
+    }
+
+    private Set<InetSocketAddress> resolveAll() {
+        Set<InetSocketAddress> resolved = new LinkedHashSet<>();
+        for (String name : names()) {
+            try {
+                resolved.addAll(resolve(name));
+            } catch (UnknownHostException e) {
+                // Cloud auto-join parameters may contain credentials, so they are not logged.
+                LOG.warn(
+                        "failed to resolve join address: name={}",
+                        name.contains("=") ? "(cloud auto-join parameters hidden)" : name);
+            }
+        }
+        return resolved;
+    }
+
+    /**
+     * Replaces the list of last known members in memory, without blocking. The list lets the agents
+     * find each other again after all of them have restarted.
+     *
+     * @return whether the list has changed, in which case the caller must save it with {@link
+     *     #write}
+     */
+    boolean remember(Collection<MemberRecord> members) {
+        List<Seed> next = new ArrayList<>();
+        for (MemberRecord member : members) {
+            InetSocketAddress address = Objects.requireNonNull(member.socketAddress());
+            if (!isSelf.test(address)) {
+                next.add(new Seed(address, member.id()));
+            }
+        }
+        synchronized (this) {
+            if (isForgotten || Set.copyOf(next).equals(Set.copyOf(remembered))) {
+                return false;
+            }
+            remembered = next;
+            return true;
+        }
+    }
+
+    /**
+     * Clears the list of last known members in memory. Later calls to {@link #remember} have no
+     * effect.
+     */
+    public synchronized void forget() {
+        isForgotten = true;
+        remembered = List.of();
+    }
+
+    /**
+     * Saves the incarnation and the last known members to the member file, and blocks until the
+     * write has finished. A failure is logged. Does nothing if there is no member file.
+     */
+    public void write() {
+        if (file == null) {
+            return;
+        }
+        try {
+            synchronized (fileLock) {
+                Map<String, String> members = new TreeMap<>();
+                remembered.forEach(seed -> members.put(seed.addressText(), seed.nodeId()));
+                DurableFiles.replace(file, Json.write(new MemberFile(incarnation, members)));
+            }
+        } catch (IOException e) {
+            LOG.warn(
+                    "failed to save last known members: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
+        }
+    }
+
+    /**
+     * Resolves a join address to all of its socket addresses. May block on a DNS lookup.
+     *
+     * @throws UnknownHostException if the host cannot be resolved, or the address or port is
+     *     invalid
+     */
+    List<InetSocketAddress> resolve(String name) throws UnknownHostException {
+        HostPort hostPort;
+        try {
+            hostPort = HostPort.parse(name, port);
+        } catch (IOException e) {
+            throw new UnknownHostException(name);
+        }
+        if (hostPort.port() == 0) {
+            throw new UnknownHostException(name);
+        }
+        return Arrays.stream(resolver.resolve(hostPort.host()))
+                .map(ip -> new InetSocketAddress(ip, hostPort.port()))
+                .toList();
+    }
+}

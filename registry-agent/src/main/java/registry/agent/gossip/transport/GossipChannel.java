@@ -1,0 +1,39 @@
+package registry.agent.gossip.transport;
+
+import java.util.UUID;
+import org.jgroups.JChannel;
+import org.jgroups.stack.Protocol;
+import org.jgroups.stack.ProtocolStack;
+import registry.agent.gossip.encryption.GossipSockets;
+
+/**
+ * The JGroups channel that connects the agents of a cluster. Its protocol stack consists only of
+ * {@link GossipTcp} and {@link GossipEventLoop}.
+ *
+ * <p>The channel does not use views (JGroups' own membership lists). If the transport received a
+ * view, it would close its connections to all nodes that are not in the view.
+ */
+public final class GossipChannel extends JChannel {
+    public static final String CLUSTER = "registry";
+
+    /**
+     * Builds the protocol stack manually, because the standard JGroups constructor is slow: it
+     * looks up the default value of every field by reflection.
+     *
+     * @param process the ID of this process, which is used as its JGroups address
+     * @param upperProtocol the layer above the transport; a {@link GossipEventLoop} except in tests
+     */
+    public GossipChannel(
+            GossipConfig config, UUID process, GossipSockets sockets, Protocol upperProtocol)
+            throws Exception {
+        super(false);
+        var transport = new GossipTcp(config, sockets);
+        prot_stack = new ProtocolStack().setChannel(this).addProtocols(transport, upperProtocol);
+        prot_stack.setDownProtocol(upperProtocol);
+        transport.init();
+        setName(config.nodeName());
+        addAddressGenerator(() ->
+                new org.jgroups.util.UUID(
+                        process.getMostSignificantBits(), process.getLeastSignificantBits()));
+    }
+}

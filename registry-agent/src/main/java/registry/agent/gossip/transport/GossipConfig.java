@@ -1,0 +1,77 @@
+package registry.agent.gossip.transport;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import java.nio.file.Path;
+import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+import registry.agent.config.AgentConfig;
+import registry.rpc.encryption.Keyring;
+
+/**
+ * The gossip configuration of this node.
+ *
+ * @param bindAddress the address to listen on; the wildcard address means all interfaces
+ * @param advertiseAddress the address at which other members reach this node
+ * @param rpcPort the server RPC port, or 0 on a client agent
+ * @param memberFile the file that stores the last known members across restarts, or null to store
+ *     nothing
+ * @param keyring the gossip encryption keys
+ */
+public record GossipConfig(
+        String nodeId,
+        String nodeName,
+        boolean server,
+        InetAddress bindAddress,
+        InetAddress advertiseAddress,
+        int port,
+        int rpcPort,
+        SortedMap<String, String> tags,
+        AgentConfig.Gossip options,
+        @Nullable Path memberFile,
+        Keyring keyring) {
+    /**
+     * Derives the gossip configuration from the agent configuration.
+     *
+     * @param tags the tags that describe this node to other members, such as its role and
+     *     datacenter
+     */
+    public static GossipConfig of(
+            AgentConfig config,
+            String nodeId,
+            SortedMap<String, String> tags,
+            @Nullable Path memberFile,
+            Keyring keyring) {
+        return new GossipConfig(
+                nodeId,
+                config.node().name(),
+                config.node().server(),
+                InetAddress.ofLiteral(config.addresses().serfLan()),
+                InetAddress.ofLiteral(config.addresses().advertise()),
+                config.ports().serfLan(),
+                config.node().server() ? config.ports().server() : 0,
+                tags,
+                config.gossip(),
+                memberFile,
+                keyring);
+    }
+
+    /** Returns whether an address refers to this node's gossip port. */
+    public boolean isSelf(InetSocketAddress other) {
+        return other.getPort() == port
+                && (advertiseAddress.equals(other.getAddress())
+                        || bindAddress.equals(other.getAddress())
+                        || bindAddress.isAnyLocalAddress() && isLocal(other.getAddress()));
+    }
+
+    private static boolean isLocal(InetAddress address) {
+        try {
+            return address.isLoopbackAddress()
+                    || NetworkInterface.getByInetAddress(address) != null;
+        } catch (SocketException e) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,220 @@
+package registry.agent.gossip.transport;
+
+import java.io.DataInput;
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jgroups.Address;
+import org.jgroups.BytesMessage;
+import org.jgroups.Event;
+import org.jgroups.Message;
+import org.jgroups.blocks.cs.Connection;
+import org.jgroups.protocols.TCP;
+import org.jgroups.stack.IpAddress;
+import org.jgroups.util.UUID;
+import org.jgroups.util.Util;
+import org.jspecify.annotations.Nullable;
+import registry.agent.gossip.encryption.GossipSockets;
+import registry.agent.gossip.member.MemberTable;
+import registry.common.limit.ClientQuota;
+import registry.common.util.ByteArrays;
+
+/**
+ * The JGroups TCP transport, with two changes: sending never blocks, and incoming messages have a
+ * size limit and a read timeout. The JGroups sender threads are not used, because the sockets from
+ * {@link GossipSockets} queue outgoing data themselves.
+ */
+public final class GossipTcp extends TCP {
+    /**
+     * The type of the event that is passed up the stack when the connection to an address has
+     * closed.
+     */
+    static final int CLOSED = Event.USER_DEFINED + 1;
+
+    /**
+     * The type of the event that is passed up the stack when a connection to an address is refused.
+     */
+    static final int REFUSED = Event.USER_DEFINED + 2;
+
+    public static final int CONNECT_TIMEOUT_MILLIS = 2_000;
+
+    private static final int ID_BYTES = 16;
+
+    /**
+     * The maximum size of a message, in bytes. The limit is the maximum size of the member table
+     * plus 256 KiB for the message's other fields.
+     */
+    public static final int MAX_MESSAGE_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
+
+    /**
+     * The size above which an incoming message counts against the memory quota for gossip messages.
+     */
+    private static final int QUOTA_THRESHOLD_BYTES = 16 << 10;
+
+    /** The resolution of the clock that JGroups uses to expire idle connections. */
+    private static final long CLOCK_INTERVAL_MILLIS = 5_000;
+
+    /**
+     * The time after which an unused connection is closed. Periodic table comparisons normally keep
+     * the connections between neighbors open.
+     */
+    private static final long IDLE_TIMEOUT_MILLIS = 300_000;
+
+    /** The time allowed for reading a message body once its length has arrived. Tests reduce it. */
+    volatile long readTimeoutMillis = 10_000;
+
+    GossipTcp(GossipConfig config, GossipSockets sockets) {
+        setSocketFactory(sockets);
+        setBindAddress(config.bindAddress());
+        setBindPort(config.port());
+        setPortRange(0);
+        setExternalAddr(config.advertiseAddress());
+        setBundlerType("no-bundler"); // Sending never blocks, so no sender thread is needed.
+        // Handle messages on the reader thread, because the handler only decodes and queues them.
+        setMessageProcessingPolicy("direct");
+        logDetails(false);
+        setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
+        setBufferedInputStreamSize(0); // The gossip sockets have their own input buffers.
+        getThreadPool().setMinThreads(0).setMaxThreads(200);
+        time_service_interval = CLOCK_INTERVAL_MILLIS;
+        setConnExpireTime(IDLE_TIMEOUT_MILLIS);
+        setReaperInterval(IDLE_TIMEOUT_MILLIS / 2);
+    }
+
+    @Override
+    public void init() throws Exception {
+        super.init();
+        getThreadPool().init();
+        getDiagnosticsHandler().setEnabled(false);
+    }
+
+    /**
+     * Sends a message without blocking. If there is no connection yet, a virtual thread connects
+     * and then sends the message.
+     */
+    @Override
+    public @Nullable Object down(Message message) {
+        if (srv.connectionEstablishedTo(message.getDest())) {
+            send(message);
+        } else {
+            Thread.startVirtualThread(() -> {
+                if (connect(message.getDest())) {
+                    send(message);
+                }
+            });
+        }
+        return null;
+    }
+
+    /**
+     * Sends the 16-byte ID of this process followed by the payload. The JGroups message format is
+     * avoided for security reasons. That format lets the sender choose which buffer sizes the
+     * receiver allocates and which classes it instantiates.
+     */
+    private void send(Message message) {
+        var self = (UUID) local_addr;
+        byte[] bytes =
+                ByteArrays.of(
+                        self.getMostSignificantBits(),
+                        self.getLeastSignificantBits(),
+                        message.getArray());
+        try {
+            srv.send(message.getDest(), bytes, 0, bytes.length);
+        } catch (Exception e) {
+            log.trace(
+                    "failed to send gossip message: from=%s to=%s error=\"%s\"",
+                    local_addr, message.getDest(), e);
+        }
+    }
+
+    private void up(int type, Address peer) {
+        if (connected && peer instanceof IpAddress address) {
+            up_prot.up(
+                    new Event(
+                            type,
+                            new InetSocketAddress(address.getIpAddress(), address.getPort())));
+        }
+    }
+
+    /**
+     * Connects to an address, blocking until the attempt has finished, and returns whether it
+     * succeeded.
+     */
+    private boolean connect(Address to) {
+        try {
+            srv.getConnection(to);
+            if (!srv.running()) {
+                // The transport was stopped while connecting, so close the new connection. If it
+                // stayed open, the peer would reject later connections from this node's address.
+                disconnect(to);
+            }
+            return srv.running();
+        } catch (ConnectException e) {
+            if (String.valueOf(e.getMessage()).contains("refused")) {
+                up(REFUSED, to);
+            }
+            return false;
+        } catch (Exception e) {
+            log.trace(
+                    "failed to connect to gossip peer: from=%s to=%s error=\"%s\"",
+                    local_addr, to, e);
+            return false;
+        }
+    }
+
+    boolean isConnectedTo(Address peer) {
+        return srv.connectionEstablishedTo(peer);
+    }
+
+    void disconnect(Address from) {
+        srv.closeConnection(from);
+    }
+
+    /**
+     * Reports a closed connection unless another connection to the peer remains. When two nodes
+     * connect to each other simultaneously, JGroups closes one of the two connections.
+     */
+    @Override
+    public void connectionClosed(Connection connection) {
+        Address peer = connection.peerAddress();
+        if (peer != null && !srv.connectionEstablishedTo(peer)) {
+            up(CLOSED, peer);
+        }
+    }
+
+    @Override
+    public void receive(Address sender, DataInput in, int length) throws Exception {
+        if (length <= ID_BYTES || length > MAX_MESSAGE_BYTES) {
+            throw new IOException("invalid gossip message length: " + length + " bytes");
+        }
+        // The memory quota is tracked per connection instead of per sender address, because the
+        // peer reports that address itself and could forge it.
+        var stream = (DataInputStream) in;
+        var readDone = new CompletableFuture<@Nullable Void>();
+        readDone.orTimeout(readTimeoutMillis, TimeUnit.MILLISECONDS)
+                .exceptionally(timeout -> {
+                    Util.close(stream);
+                    return null;
+                });
+        try (var _ =
+                length > QUOTA_THRESHOLD_BYTES
+                        ? ClientQuota.GOSSIP_MESSAGES.acquire(stream, length)
+                        : null) {
+            byte[] message = stream.readNBytes(length);
+            if (message.length < length) {
+                throw new EOFException();
+            }
+            ByteBuffer id = ByteBuffer.wrap(message);
+            up_prot.up(
+                    new BytesMessage(null, message, ID_BYTES, length - ID_BYTES)
+                            .setSrc(new UUID(id.getLong(), id.getLong())));
+        } finally {
+            readDone.complete(null);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package registry.agent.gossip.transport;
+
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.gossip.protocol.Datagram;
+import registry.agent.gossip.protocol.ProtocolEvent;
+import registry.common.os.ListenException;
+import registry.rpc.encryption.DatagramCipher;
+
+/**
+ * The UDP transport, which uses the same port number as {@link GossipTcp}. Heartbeats use UDP
+ * because TCP retransmissions would delay them. The {@code gossip-udp} thread receives the
+ * datagrams.
+ */
+public final class GossipUdp implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(GossipUdp.class);
+    private static final long CLOSE_TIMEOUT_MILLIS = 5_000;
+
+    private final DatagramCipher cipher;
+    private final Consumer<ProtocolEvent> protocol;
+    private final DatagramSocket socket;
+    private final Thread receiver;
+
+    /**
+     * Binds the UDP port and starts the receiver thread.
+     *
+     * @param protocol the consumer of all valid datagrams
+     * @throws ListenException if the port cannot be bound
+     */
+    GossipUdp(GossipConfig config, Consumer<ProtocolEvent> protocol) throws ListenException {
+        this.cipher = new DatagramCipher(config.keyring());
+        this.protocol = protocol;
+        InetAddress bind = config.bindAddress();
+        try {
+            socket = new DatagramSocket(config.port(), bind);
+        } catch (IOException e) {
+            throw new ListenException(
+                    "ports.serf_lan", "udp", bind.getHostAddress(), config.port(), e);
+        }
+        receiver = Thread.ofPlatform().daemon().name("gossip-udp").start(this::receive);
+    }
+
+    void send(Datagram datagram, InetSocketAddress to) {
+        byte[] bytes = cipher.seal(datagram.encode());
+        try {
+            socket.send(new DatagramPacket(bytes, bytes.length, to));
+        } catch (IOException e) {
+            LOG.trace("failed to send gossip datagram: to={}", to, e);
+        }
+    }
+
+    private void receive() {
+        byte[] buffer = new byte[Datagram.MAX_BYTES + DatagramCipher.OVERHEAD + 1];
+        var packet = new DatagramPacket(buffer, buffer.length);
+        while (!socket.isClosed()) {
+            try {
+                packet.setLength(buffer.length);
+                socket.receive(packet);
+                byte[] plain = cipher.open(buffer, packet.getLength());
+                Datagram datagram = plain == null ? null : Datagram.decode(plain, plain.length);
+                if (datagram != null) {
+                    var from = (InetSocketAddress) packet.getSocketAddress();
+                    protocol.accept(new ProtocolEvent.Packet(datagram, from));
+                }
+            } catch (IOException | RuntimeException e) {
+                if (!socket.isClosed()) {
+                    LOG.debug("failed to receive gossip datagram: error=\"{}\"", e.toString());
+                }
+            }
+        }
+    }
+
+    /** Closes the socket, and waits for the receiver thread, which keeps the port bound. */
+    @Override
+    public void close() {
+        socket.close();
+        try {
+            receiver.join(CLOSE_TIMEOUT_MILLIS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

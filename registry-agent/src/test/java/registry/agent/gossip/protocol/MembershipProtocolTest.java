@@ -1,0 +1,193 @@
+package registry.agent.gossip.protocol;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.CpuTime;
+import registry.agent.gossip.member.MemberRecord;
+import registry.agent.gossip.member.MemberTable;
+import registry.agent.gossip.member.TestRecords;
+import registry.agent.gossip.protocol.Datagram.Kind;
+import registry.api.json.Json;
+import registry.rpc.membership.MembershipView.State;
+
+/** Tests of individual protocol steps. {@link SimulationTest} covers whole clusters. */
+class MembershipProtocolTest {
+    private static MemberRecord member(String name, int port) {
+        return TestRecords.member(name, "127.0.0.1", port);
+    }
+
+    private static MembershipProtocol protocol(MemberRecord self) {
+        return protocol(node(self));
+    }
+
+    private static LocalNode node(MemberRecord self) {
+        var table = new MemberTable(60_000, 60_000);
+        return new LocalNode(self, new LocalClock(0), table, new Random(1));
+    }
+
+    private static MembershipProtocol protocol(LocalNode node) {
+        var protocol = new MembershipProtocol(node, new NameConflictResolver());
+        protocol.step(0, new ProtocolEvent.Tick(0));
+        return protocol;
+    }
+
+    @Test
+    void mergeTimeScalesWithTableSize() {
+        CpuTime.assertGrowsWithInput(
+                2_000,
+                n -> {
+                    List<MemberRecord> all = new ArrayList<>();
+                    for (int i = 0; i < n; i++) {
+                        all.add(member("m" + i, 1 + i));
+                    }
+                    MemberRecord other = member("n2", 8302);
+                    byte[] message = Json.write(GossipMessage.of(other, 2, all));
+                    return () -> {
+                        var read = Json.read(message, GossipMessage.class);
+                        protocol(member("n1", 8301))
+                                .step(10, new ProtocolEvent.Message(other.process(), read));
+                    };
+                });
+    }
+
+    @Test
+    void messageWithoutRequiredFieldIsNotDecoded() {
+        String valid = new String(Json.write(GossipMessage.hello(member("n2", 8302), 2)), UTF_8);
+        assertThat(Json.read(valid.getBytes(UTF_8), GossipMessage.class).self()).isNotNull();
+        for (String json :
+                List.of(
+                        valid.replace("State", "X"),
+                        valid.replace("Via", "X"),
+                        "{\"KeyringRequest\":{}}",
+                        "null")) {
+            assertThatThrownBy(() -> Json.read(json.getBytes(UTF_8), GossipMessage.class))
+                    .isInstanceOf(UncheckedIOException.class);
+        }
+    }
+
+    @Test
+    void refutesRepeatedFailureReportsWithOneNewVersion() {
+        MemberRecord self = member("n1", 8301);
+        MembershipProtocol protocol = protocol(self);
+        List<Long> versions = new ArrayList<>();
+        for (int i = 2; i < 102; i++) {
+            MemberRecord other = member("n" + i, 8300 + i);
+            MemberRecord dead = self.with(self.facts(), 1, 1, State.FAILED, 0);
+            var report = GossipMessage.of(other, 2, List.of(dead));
+            for (ProtocolAction output :
+                    protocol.step(10 * i, new ProtocolEvent.Message(other.process(), report))) {
+                if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage response)
+                        && to.contains(other.socketAddress())
+                        && response.self() != null) {
+                    versions.add(response.self().version());
+                }
+            }
+        }
+        assertThat(versions).hasSizeGreaterThanOrEqualTo(100).containsOnly(2L);
+    }
+
+    /**
+     * Verifies that a node accepts a refutation that another member forwards. The suspected member
+     * may be unable to reach the node directly.
+     */
+    @ParameterizedTest
+    @EnumSource(names = {"FAILED", "LEFT"})
+    void stopsProbingSuspectAfterRefutation(State reportedState) {
+        MemberRecord self = member("n1", 8301);
+        List<MemberRecord> others = new ArrayList<>();
+        for (int i = 2; i < 30; i++) {
+            others.add(member("n" + i, 8300 + i));
+        }
+        Set<UUID> watched = Neighbors.of(self.process(), others).all().keySet();
+        MemberRecord suspect =
+                others.stream().filter(o -> !watched.contains(o.process())).findFirst().get();
+        MemberRecord refutation = suspect.with(suspect.facts(), 1, 1, State.ALIVE, 0);
+        MembershipProtocol protocol = protocol(self);
+        UUID from = watched.iterator().next();
+        protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));
+        var failure = GossipMessage.of(null, 0, List.of(suspect.withState(reportedState, 0)));
+        assertThat(protocol.step(2, new ProtocolEvent.Message(from, failure)))
+                .anyMatch(output ->
+                        output instanceof ProtocolAction.SendMessage(var to, var message)
+                                && to.contains(suspect.socketAddress()));
+        protocol.step(
+                300,
+                new ProtocolEvent.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
+        for (long now = protocol.wakeAt(); now < 2_000; now = protocol.wakeAt()) {
+            assertThat(protocol.step(now, new ProtocolEvent.Tick(now)))
+                    .noneMatch(output -> output instanceof ProtocolAction.Log);
+        }
+    }
+
+    @Test
+    void resendsRecordAfterLiveMemberReconnects() {
+        MemberRecord self = member("n1", 8301);
+        MemberRecord other = member("n2", 8302);
+        MembershipProtocol protocol = protocol(self);
+        protocol.step(
+                2,
+                new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
+        protocol.step(10, new ProtocolEvent.ConnectionLost(other.socketAddress()));
+        // The first ping arrives right after the connection was lost. The member may have sent this
+        // ping before the loss, so the ping does not prove that the member is still alive.
+        assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
+        assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
+                .anyMatch(output ->
+                        output instanceof ProtocolAction.SendMessage(var to, GossipMessage message)
+                                && to.contains(other.socketAddress())
+                                && message.self() != null);
+        assertThat(protocol.step(201, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
+    }
+
+    /**
+     * Simulates a firewall that opens the gossip port only for TCP. A stateful firewall still lets
+     * responses to outgoing datagrams through, so the test runs with and without these responses.
+     */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void reportsBlockedUdpUntilHeartbeatArrives(boolean acksGetThrough) {
+        MemberRecord self = member("n1", 8301);
+        MemberRecord other = member("n2", 8302);
+        UUID id = other.process();
+        var ack = new Datagram(Kind.ACK, id, self.process(), id, self.socketAddress());
+        LocalNode node = node(self);
+        MembershipProtocol protocol = protocol(node);
+        protocol.step(2, new ProtocolEvent.Message(id, GossipMessage.of(other, 2, List.of())));
+        Map<Long, ProtocolAction> reports = new TreeMap<>();
+        for (long now = protocol.wakeAt(); now < 40_000; now = protocol.wakeAt()) {
+            for (ProtocolAction output : protocol.step(now, new ProtocolEvent.Tick(now))) {
+                if (output instanceof ProtocolAction.HeartbeatsMissing) {
+                    reports.put(now, output);
+                } else if (output instanceof ProtocolAction.Ping) {
+                    protocol.step(now, new ProtocolEvent.Ping(id, false));
+                } else if (acksGetThrough
+                        && output instanceof ProtocolAction.Send(Datagram datagram, var to)
+                        && datagram.kind() == Kind.PING) {
+                    protocol.step(now, new ProtocolEvent.Packet(ack, to));
+                }
+            }
+        }
+        assertThat(reports.values()).containsExactly(new ProtocolAction.HeartbeatsMissing(other));
+        assertThat(reports.keySet()).allMatch(time -> time > 15_000 && time < 25_000);
+        var heartbeat =
+                new Datagram(
+                        Kind.HEARTBEAT, id, self.process(), self.process(), other.socketAddress());
+        protocol.step(40_000, new ProtocolEvent.Packet(heartbeat, other.socketAddress()));
+        assertThat(protocol.step(41_000, new ProtocolEvent.Tick(41_000)))
+                .contains(new ProtocolAction.HeartbeatsMissing(null));
+    }
+}

@@ -1,0 +1,126 @@
+package registry.agent.gossip.seed;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.agent.gossip.member.TestRecords;
+import registry.agent.gossip.protocol.Seed;
+
+class RetryJoinTest {
+    private static final InetSocketAddress SELF = address("10.0.0.1", 8301);
+
+    @TempDir private Path directory;
+
+    private final Map<String, List<String>> names = new HashMap<>();
+
+    private static InetSocketAddress address(String ip, int port) {
+        try {
+            return new InetSocketAddress(InetAddress.getByName(ip), port);
+        } catch (UnknownHostException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private InetAddress[] resolve(String host) throws UnknownHostException {
+        List<String> addresses = names.getOrDefault(host, List.of());
+        if (addresses.isEmpty()) {
+            throw new UnknownHostException(host);
+        }
+        var found = new InetAddress[addresses.size()];
+        for (int i = 0; i < found.length; i++) {
+            found[i] = InetAddress.getByName(addresses.get(i));
+        }
+        return found;
+    }
+
+    private RetryJoin seeds(String... joinAddresses) {
+        return new RetryJoin(
+                this::resolve,
+                List.of(joinAddresses),
+                8301,
+                directory.resolve("m.json"),
+                SELF::equals);
+    }
+
+    @Test
+    void resolvesAllAddressesOfNameOnEveryAttempt() {
+        RetryJoin retryJoin = seeds("servers.example", "gone.example:9301");
+        assertThat(retryJoin.addresses()).isEmpty();
+        names.put("servers.example", List.of("10.0.0.1", "10.0.0.2", "10.0.0.3"));
+        assertThat(retryJoin.addresses())
+                .as("the local address is excluded")
+                .containsExactly(address("10.0.0.2", 8301), address("10.0.0.3", 8301));
+        names.put("servers.example", List.of("10.0.0.7"));
+        names.put("gone.example", List.of("10.0.0.8"));
+        assertThat(retryJoin.addresses())
+                .containsExactly(address("10.0.0.7", 8301), address("10.0.0.8", 9301));
+    }
+
+    @Test
+    void findsOwnAddressAmongJoinAddresses() {
+        names.put("servers.example", List.of("10.0.0.2", "10.0.0.1"));
+        assertThat(seeds("servers.example").includesSelf()).isTrue();
+        assertThat(seeds("10.0.0.2", "10.0.0.1:9301", "gone.example").includesSelf()).isFalse();
+    }
+
+    @Test
+    void localAddressesDoNotCountAsOtherMembers() {
+        assertThat(seeds("10.0.0.1", "10.0.0.1:8301").hasOthers()).isFalse();
+        assertThat(seeds("10.0.0.1", "10.0.0.2").hasOthers()).isTrue();
+        assertThat(seeds("10.0.0.1:9301").hasOthers()).as("another port").isTrue();
+        names.put("me.example", List.of("10.0.0.1"));
+        assertThat(seeds("me.example").hasOthers())
+                .as("a host name may resolve to more addresses later")
+                .isTrue();
+    }
+
+    @Test
+    void doesNotRememberMembersAfterLeaving() {
+        RetryJoin seeds = seeds();
+        seeds.forget();
+        assertThat(seeds.remember(List.of(TestRecords.member("n2", "10.0.0.2", 8301)))).isFalse();
+        assertThat(seeds.seeds()).isEmpty();
+    }
+
+    @Test
+    void restoresMembersAndIncreasesIncarnationAfterRestart() throws Exception {
+        names.put("10.0.0.2", List.of("10.0.0.2"));
+        RetryJoin first = seeds();
+        assertThat(first.hasOthers()).isFalse();
+        first.remember(
+                List.of(
+                        TestRecords.member("n1", "10.0.0.1", 8301),
+                        TestRecords.member("n2", "10.0.0.2", 8301)));
+        first.write();
+        RetryJoin second = seeds();
+        assertThat(second.hasOthers()).isTrue();
+        assertThat(second.seeds()).containsExactly(new Seed(address("10.0.0.2", 8301), "id-n2"));
+        assertThat(seeds("10.0.0.2").seeds())
+                .as("a join address accepts any node")
+                .containsExactly(Seed.joinAddress(address("10.0.0.2", 8301)));
+        assertThat(second.incarnation()).isGreaterThan(first.incarnation());
+        // If the clock is behind the stored incarnation, the node increments the stored value.
+        Files.writeString(
+                directory.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
+        RetryJoin third = seeds();
+        assertThat(third.incarnation()).isEqualTo(100_000_000_000_000L);
+        third.write();
+        assertThat(seeds().incarnation()).isEqualTo(100_000_000_000_001L);
+    }
+
+    @Test
+    void ignoresCorruptMemberFile() throws Exception {
+        names.put("n", List.of("10.0.0.9"));
+        Files.writeString(directory.resolve("m.json"), "{");
+        assertThat(seeds("n").addresses()).containsExactly(address("10.0.0.9", 8301));
+    }
+}

@@ -1,0 +1,196 @@
+package registry.agent.gossip.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static registry.agent.gossip.TestNode.LOOPBACK;
+import static registry.agent.gossip.TestNode.freePort;
+import static registry.agent.gossip.TestNode.node;
+
+import java.io.DataInput;
+import java.io.DataOutput;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.jgroups.Address;
+import org.jgroups.JChannel;
+import org.jgroups.Message;
+import org.jgroups.ObjectMessage;
+import org.jgroups.Version;
+import org.jgroups.stack.IpAddress;
+import org.jgroups.stack.Protocol;
+import org.jgroups.util.ByteArrayDataOutputStream;
+import org.jgroups.util.SizeStreamable;
+import org.jgroups.util.Util;
+import org.junit.jupiter.api.Test;
+import registry.agent.gossip.TestNode;
+import registry.agent.gossip.encryption.GossipSockets;
+
+class GossipTcpTest {
+    /**
+     * When a host loses power, its connections stay open at the other end. Once the stale
+     * connection is closed, a new process at the same address must be able to connect.
+     */
+    @Test
+    void acceptsNewProcessAtAddressOfDisconnectedPeer() throws Exception {
+        int one = freePort();
+        int two = freePort();
+        // When two members have two connections to each other, JGroups keeps the one that was
+        // opened by the member with the higher address.
+        var watcherAddress = new InetSocketAddress(LOOPBACK, Math.max(one, two));
+        var deadAddress = new InetSocketAddress(LOOPBACK, Math.min(one, two));
+        var received = new CompletableFuture<Address>();
+        try (var watcher = open(watcherAddress, received);
+                var staleConnection =
+                        new Socket(watcherAddress.getAddress(), watcherAddress.getPort())) {
+            sendConnectionHeader(staleConnection, new IpAddress(deadAddress));
+            await().until(() -> tcp(watcher).getOpenConnections() == 1);
+            tcp(watcher).disconnect(new IpAddress(deadAddress));
+            try (var next = open(deadAddress, new CompletableFuture<>())) {
+                next.send(new IpAddress(watcherAddress), new byte[1]);
+                await().until(received::isDone);
+            }
+        }
+    }
+
+    /**
+     * Hundreds of connections that each announce a 1 MB message without sending it must not exhaust
+     * the heap.
+     */
+    @Test
+    void doesNotAllocateAnnouncedLengthBeforeDataArrives() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        var received = new CompletableFuture<Address>();
+        List<Socket> attackers = new ArrayList<>();
+        try (var watcher = open(address, received);
+                var member = open(new InetSocketAddress(LOOPBACK, freePort()), received)) {
+            long before = usedMemory();
+            for (int n = 0; n < 500; n++) {
+                var attacker = new Socket(address.getAddress(), address.getPort());
+                attackers.add(attacker);
+                sendConnectionHeader(
+                        attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
+            }
+            await().until(() -> tcp(watcher).getOpenConnections() == 500);
+            // Announce the lengths only now, because doing so starts timeouts that close the
+            // connections.
+            for (Socket attacker : attackers) {
+                new DataOutputStream(attacker.getOutputStream()).writeInt(1 << 20);
+            }
+            member.send(new IpAddress(address), new byte[1]);
+            await().until(received::isDone);
+            assertThat(usedMemory() - before).isLessThan(250 << 20);
+        } finally {
+            for (Socket attacker : attackers) {
+                attacker.close();
+            }
+        }
+    }
+
+    @Test
+    void closesConnectionWhenMessageIsIncomplete() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        try (var watcher = open(address, new CompletableFuture<>())) {
+            tcp(watcher).readTimeoutMillis = 100;
+            for (int length : new int[] {100, 100_000}) {
+                try (var slow = new Socket(address.getAddress(), address.getPort())) {
+                    slow.setSoTimeout(30_000);
+                    sendConnectionHeader(slow, new IpAddress("10.9.0.1", 8301));
+                    var out = new DataOutputStream(slow.getOutputStream());
+                    out.writeInt(length);
+                    try {
+                        out.write(new byte[length - 1]);
+                        assertThat(slow.getInputStream().readAllBytes()).hasSizeLessThan(100);
+                    } catch (SocketException reset) {
+                        // The node closed the connection before it had read all the bytes, which
+                        // causes a TCP reset instead of an end of stream.
+                    }
+                }
+            }
+        }
+    }
+
+    /**
+     * The transport must not deserialize the JGroups message format. In that format, a 14-byte
+     * message can make the receiver allocate a 2 GB array.
+     */
+    @Test
+    void doesNotInstantiateClassNamedInMessage() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        var received = new CompletableFuture<Address>();
+        var object = new ObjectMessage(null, new Named()).setSrc(new org.jgroups.util.UUID(1, 2));
+        Named.instanceCount = 0;
+        try (var watcher = open(address, received);
+                var member = new Socket(address.getAddress(), address.getPort())) {
+            sendConnectionHeader(member, new IpAddress("10.9.0.1", 8301));
+            var bytes = new ByteArrayDataOutputStream();
+            Util.writeMessage(object, bytes, false);
+            new DataOutputStream(member.getOutputStream()).writeInt(bytes.position());
+            member.getOutputStream().write(bytes.buffer(), 0, bytes.position());
+            await().until(received::isDone);
+            assertThat(Named.instanceCount).isZero();
+        }
+    }
+
+    /**
+     * A class that counts its instances. JGroups would instantiate it when deserializing a message
+     * that contains the class name.
+     */
+    public static final class Named implements SizeStreamable {
+        private static volatile int instanceCount;
+
+        public Named() {
+            instanceCount++;
+        }
+
+        @Override
+        public int serializedSize() {
+            return 0;
+        }
+
+        @Override
+        public void writeTo(DataOutput out) {}
+
+        @Override
+        public void readFrom(DataInput in) {}
+    }
+
+    private static long usedMemory() {
+        System.gc();
+        return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+    }
+
+    private static JChannel open(InetSocketAddress address, CompletableFuture<Address> received)
+            throws Exception {
+        GossipConfig config = TestNode.config(node("n" + address.getPort(), address.getPort()));
+        var upperProtocol =
+                new Protocol() {
+                    @Override
+                    public Object up(Message message) {
+                        return received.complete(message.getSrc());
+                    }
+                };
+        var sockets = new GossipSockets(config.keyring());
+        return new GossipChannel(config, UUID.randomUUID(), sockets, upperProtocol)
+                .connect("registry");
+    }
+
+    private static GossipTcp tcp(JChannel channel) {
+        return (GossipTcp) channel.getProtocolStack().getTransport();
+    }
+
+    /** Writes the header with which JGroups starts a connection. */
+    private static void sendConnectionHeader(Socket socket, IpAddress from) throws IOException {
+        var out = new DataOutputStream(socket.getOutputStream());
+        out.writeBytes("bela");
+        out.writeShort(Version.version);
+        out.writeShort(from.serializedSize());
+        from.writeTo(out);
+        out.flush();
+    }
+}
