@@ -23,7 +23,7 @@ final class Commands {
 
     public static void main(String[] args) throws Exception {
         Constructor<?> terminal =
-                Class.forName("registry.cli.Terminal").getDeclaredConstructors()[0];
+                Class.forName("registry.cli.terminal.Terminal").getDeclaredConstructors()[0];
         Constructor<?> program = Class.forName("registry.cli.Main").getDeclaredConstructors()[0];
         Method run = program.getDeclaringClass().getDeclaredMethod("run", List.class);
         terminal.setAccessible(true);

@@ -7,6 +7,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.client.FastJsonParser;
+import registry.cli.kv.KvCommands;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
@@ -36,11 +42,11 @@ final class CompletionCommand {
         this.agent = agent;
     }
 
-    static void run(Flags flags, Terminal terminal, AgentConnection unused) {
+    static void run(CommandSpecs commands, Flags flags, Terminal terminal) {
         if (flags.isOn("suggest")) {
             List<String> words = flags.arguments().isEmpty() ? List.of("") : flags.arguments();
             String current = words.getLast();
-            candidates(words.subList(0, words.size() - 1), current, terminal).stream()
+            candidates(commands, words.subList(0, words.size() - 1), current, terminal).stream()
                     .filter(candidate -> candidate.startsWith(current))
                     // Omit names that contain control characters, because they cannot be passed to
                     // the shell unchanged.
@@ -56,7 +62,7 @@ final class CompletionCommand {
     }
 
     static String script(String shell) {
-        return TextFiles.resource(Main.class, "completion." + shell);
+        return TextFiles.resource(CompletionCommand.class, "completion." + shell);
     }
 
     /**
@@ -67,18 +73,17 @@ final class CompletionCommand {
      * @param preceding the words between the program name and the current word
      */
     private static List<String> candidates(
-            List<String> preceding, String current, Terminal terminal) {
+            CommandSpecs commands, List<String> preceding, String current, Terminal terminal) {
         if (!preceding.isEmpty() && preceding.getFirst().equals("help")) {
-            return Main.COMMANDS.subcommands(
-                    String.join(" ", preceding.subList(1, preceding.size())));
+            return commands.subcommands(String.join(" ", preceding.subList(1, preceding.size())));
         }
-        List<String> path = Main.COMMANDS.commandPath(preceding);
+        List<String> path = commands.commandPath(preceding);
         String command = String.join(" ", path);
         List<String> args = preceding.subList(path.size(), preceding.size());
-        if (path.isEmpty() || Main.COMMANDS.isGroup(command)) {
-            return args.isEmpty() ? Main.COMMANDS.subcommands(command) : List.of();
+        if (path.isEmpty() || commands.isGroup(command)) {
+            return args.isEmpty() ? commands.subcommands(command) : List.of();
         }
-        Flags flags = Main.COMMANDS.flags(command);
+        Flags flags = commands.flags(command);
         try (var agent = new AgentConnection(flags, terminal)) {
             return new CompletionCommand(command, flags, agent).complete(args, current).toList();
         } catch (Flags.UsageException | CommandException | UncheckedIOException e) {

@@ -14,6 +14,28 @@ import registry.agent.config.AgentFlags;
 import registry.agent.config.ConfigException;
 import registry.agent.log.AgentLog;
 import registry.api.json.Json;
+import registry.cli.acl.AclCommands;
+import registry.cli.acl.AclKind;
+import registry.cli.acl.AuthMethodCommands;
+import registry.cli.agent.DebugCommand;
+import registry.cli.agent.LocalAgentCommands;
+import registry.cli.agent.OfflineCommands;
+import registry.cli.catalog.CatalogCommands;
+import registry.cli.catalog.ServicesCommands;
+import registry.cli.client.AgentConnection;
+import registry.cli.cluster.KeyringCommands;
+import registry.cli.cluster.MemberCommands;
+import registry.cli.cluster.OperatorCommands;
+import registry.cli.cluster.SnapshotCommands;
+import registry.cli.health.HealthCommands;
+import registry.cli.kv.KvCommands;
+import registry.cli.kv.SessionCommands;
+import registry.cli.lock.LockCommand;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.cli.testcluster.TestClusterCommand;
+import registry.cli.tls.TlsCommands;
+import registry.cli.watch.WatchCommand;
 import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
@@ -92,7 +114,9 @@ public final class Main {
         ACTIONS.put(
                 "config list",
                 unsupportedFeature("kind", "Error listing config entries", "GET", "/v1/config/"));
-        ACTIONS.put("completion", CompletionCommand::run);
+        ACTIONS.put(
+                "completion",
+                (flags, terminal, _) -> CompletionCommand.run(COMMANDS, flags, terminal));
         ACTIONS.put("debug", DebugCommand::run);
         ACTIONS.put("event", MemberCommands::event);
         ACTIONS.put("exec", MemberCommands::exec);

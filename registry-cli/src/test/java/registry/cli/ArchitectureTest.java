@@ -2,15 +2,20 @@ package registry.cli;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** Checks that the CLI does not depend on the libraries that implement the agent. */
+/** Checks the dependencies of the CLI's packages. */
 @AnalyzeClasses(packages = "registry.cli", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
+    @ArchTest
+    static final ArchRule packagesHaveNoCycles =
+            slices().matching("registry.(**)").should().beFreeOfCycles();
+
     @ArchTest
     static final ArchRule doesNotDependOnAgentLibraries =
             classes()

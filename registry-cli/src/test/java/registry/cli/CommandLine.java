@@ -20,9 +20,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
 
 /** Runs commands in this JVM against a stub HTTP server that records requests. */
-final class CommandLine implements AutoCloseable {
+public final class CommandLine implements AutoCloseable {
     private final HttpServer server;
     private final Map<String, StubResponse> responses = new ConcurrentHashMap<>();
     private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
@@ -37,9 +39,9 @@ final class CommandLine implements AutoCloseable {
     private record StubResponse(int status, String body) {}
 
     /** The exit code and output of a command. */
-    record Result(int code, String out, String err) {}
+    public record Result(int code, String out, String err) {}
 
-    CommandLine() throws IOException {
+    public CommandLine() throws IOException {
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
         server.createContext("/", this::respond);
@@ -47,7 +49,12 @@ final class CommandLine implements AutoCloseable {
         environment.put("CONSUL_HTTP_ADDR", address());
     }
 
-    String address() {
+    /** Returns the unparsed flags of a command. */
+    public static Flags flags(String command) {
+        return Main.COMMANDS.flags(command);
+    }
+
+    public String address() {
         return "127.0.0.1:" + server.getAddress().getPort();
     }
 
@@ -56,7 +63,7 @@ final class CommandLine implements AutoCloseable {
      *
      * @param request the request in the form {@code METHOD path?query}
      */
-    CommandLine on(String request, int status, String body) {
+    public CommandLine on(String request, int status, String body) {
         responses.put(request, new StubResponse(status, body));
         return this;
     }
@@ -83,7 +90,7 @@ final class CommandLine implements AutoCloseable {
      * Returns the recorded requests in the form {@code METHOD path?query}. If a request has a body,
      * a space and the body are appended.
      */
-    List<String> requests() {
+    public List<String> requests() {
         return List.copyOf(requests);
     }
 
@@ -118,7 +125,7 @@ final class CommandLine implements AutoCloseable {
         exchange.close();
     }
 
-    Result run(String... args) {
+    public Result run(String... args) {
         return runWith("", args);
     }
 

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
+import registry.cli.agent.OfflineCommands;
 
 /**
  * Tests the output and exit codes of CLI commands against a stub agent. The comparison with the

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
+import registry.cli.terminal.Progress;
+import registry.cli.terminal.Terminal;
 
 /** Tests color, progress and JSON output, and the exit codes of {@code why}. */
 class OutputTest {

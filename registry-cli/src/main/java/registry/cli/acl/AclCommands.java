@@ -1,0 +1,219 @@
+package registry.cli.acl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.cli.terminal.TextTable;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.acl.Rule;
+
+/**
+ * The {@code registry acl} subcommands that clone a token, bootstrap the ACL system, set an agent
+ * token, list denials, show or resume replication, and check a permission. The create, read,
+ * update, delete and list commands are in {@link AclKind} for tokens, policies and roles, and in
+ * {@code AuthMethodCommands} for auth methods and binding rules.
+ */
+public final class AclCommands {
+    private static final int MAX_BOOTSTRAP_RETRIES = 60;
+    private static final long RETRY_DELAY_MILLIS = 500;
+
+    private static final int EXIT_DENIED = 2;
+
+    private AclCommands() {}
+
+    public static void cloneToken(Flags flags, Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Error cloning token";
+
+        String path = AclKind.TOKEN.path(AclKind.TOKEN.resolveId(flags, agent, errorPrefix));
+        var body = Map.of("Description", flags.get("description"));
+        AclKind.TOKEN.show(agent.putJson(errorPrefix, path + "/clone", body), flags, terminal);
+    }
+
+    public static void bootstrap(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException, InterruptedException {
+        String errorPrefix = "Failed ACL bootstrapping";
+        String file = flags.argument();
+        byte[] body =
+                Json.write(
+                        file.isEmpty()
+                                ? Map.of()
+                                : Map.of(
+                                        "BootstrapSecret",
+                                        terminal.text(file.equals("-") ? file : "@" + file)
+                                                .strip()));
+        String path = "/v1/acl/bootstrap";
+        Response response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
+        for (int i = 0;
+                i < MAX_BOOTSTRAP_RETRIES && response.text().contains("No cluster leader");
+                i++) {
+            if (i == 0) {
+                terminal.printError("Waiting for the servers to elect a leader ...");
+            }
+            Thread.sleep(RETRY_DELAY_MILLIS);
+            response = agent.send(errorPrefix, "PUT", path, new UrlQuery(), body);
+        }
+        AclKind.TOKEN.show(agent.requireOk(errorPrefix, response), flags, terminal);
+        if (!flags.isJson()) {
+            terminal.printError(
+                    """
+                    Store the SecretID securely. It grants full access to the cluster. Next steps:
+                      export CONSUL_HTTP_TOKEN=SECRETID
+                      registry acl denials      # list requests that lack a permission
+                      registry acl token create -description "the app" -service-identity web\
+                    """);
+        }
+    }
+
+    public static void setAgentToken(Flags flags, Terminal terminal, AgentConnection agent) {
+        if (flags.arguments().size() != 2) {
+            throw CommandException.usageError(
+                    "Expected two arguments: the type and the SecretID of the token");
+        }
+        String type = flags.arguments().getFirst();
+        agent.putJson(
+                "Failed to set ACL token \"%s\"".formatted(type),
+                UrlQuery.path("/v1/agent/token/", type),
+                Map.of("Token", flags.arguments().getLast()));
+        terminal.println("ACL token \"%s\" set successfully".formatted(type));
+    }
+
+    public static void denials(Flags flags, Terminal terminal, AgentConnection agent) {
+        agent.show(
+                "Failed to retrieve ACL denials",
+                "/v1/acl/denials",
+                all -> {
+                    if (all.isEmpty()) {
+                        terminal.printError(
+                                "No ACL denials are recorded on this agent or on the current "
+                                        + "leader. Denials are not kept across restarts.");
+                        return;
+                    }
+                    var table = new TextTable(2).row("Count", "Last", "AccessorID", "Rule");
+                    for (JsonNode denial : all) {
+                        String accessor = denial.path("AccessorID").asText();
+                        boolean anonymous = accessor.equals(AclKind.WELL_KNOWN.get("anonymous"));
+                        table.row(
+                                denial.path("Count").asText(),
+                                denial.path("SecondsAgo").asText() + "s ago",
+                                anonymous ? "anonymous" : accessor,
+                                denial.path("Rule").asText());
+                    }
+                    terminal.println(table.text());
+                });
+    }
+
+    public static void replication(Flags flags, Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Error querying ACL replication";
+        String path = "/v1/acl/replication";
+        if (flags.isGiven("accept")) {
+            agent.call(errorPrefix, "PUT", path, new UrlQuery());
+            terminal.println(
+                    "Replication will resume from the current state of the source datacenter.");
+            return;
+        }
+        JsonNode status = agent.getJson(errorPrefix, path);
+        if (flags.isJson()) {
+            terminal.printJson(status);
+            return;
+        }
+        String source = status.path("SourceDatacenter").asText();
+        if (source.isEmpty()) {
+            terminal.println("ACL replication is not enabled in this datacenter.");
+            return;
+        }
+        boolean hasSynced = !status.path("LastSuccess").asText().startsWith("0001");
+        long age = status.path("SecondsAgo").asLong();
+        terminal.println(
+                (hasSynced
+                                ? "Replicating from %s. The last successful sync was %d s ago."
+                                : "No successful sync from %s since the leader was elected %d s ago. The "
+                                        + "age of the replicated data is unknown.")
+                        .formatted(source, age));
+        String error = status.path("LastErrorMessage").asText();
+        if (!error.isEmpty()) {
+            terminal.println("Last error: " + error);
+        }
+        for (JsonNode conflict : status.path("Conflicts")) {
+            terminal.println("Not replicated: " + conflict.asText());
+        }
+    }
+
+    public static void check(Flags flags, Terminal terminal, AgentConnection agent) {
+        List<String> args = flags.arguments();
+        if (args.isEmpty() || args.size() > 2) {
+            throw CommandException.usageError(
+                    "Expected RESOURCE:ACCESS and an optional resource name. Example: "
+                            + "service:write web");
+        }
+        Permission permission =
+                parsePermission(args.getFirst(), args.size() == 2 ? args.get(1) : "");
+        boolean hasTokenId = flags.isGiven("id") || flags.isGiven("accessor-id");
+        String errorPrefix =
+                hasTokenId
+                        ? "Error reading the token given by -id or -accessor-id"
+                        : "Error reading the current token";
+        String id = hasTokenId ? AclKind.TOKEN.resolveId(flags, agent, errorPrefix) : "self";
+        JsonNode token =
+                agent.getJson(
+                        errorPrefix, AclKind.TOKEN.path(id), new UrlQuery().add("expanded", ""));
+        var all = new ArrayList<Rule>();
+        for (JsonNode policy : token.path("ExpandedPolicies")) {
+            all.addAll(Rule.parse(policy.path("Rules").asText()));
+        }
+        boolean allowsByDefault = token.path("AgentACLDefaultPolicy").asText().equals("allow");
+        CompiledPolicy rules = CompiledPolicy.of(all, allowsByDefault);
+        Rule deciding = rules.decidingRule(permission);
+        String policyName = null;
+        for (JsonNode policy : token.path("ExpandedPolicies")) {
+            if (Rule.parse(policy.path("Rules").asText()).contains(deciding)) {
+                policyName = policy.path("Name").asText();
+            }
+        }
+        boolean isAllowed = rules.allows(permission);
+        String source =
+                policyName == null
+                        ? "the default policy"
+                        : "policy \"%s\": %s".formatted(policyName, deciding);
+        String verdict = "%s: %s, by %s".formatted(permission, isAllowed ? "yes" : "no", source);
+        if (flags.isJson()) {
+            terminal.printJson(
+                    Json.mapper()
+                            .createObjectNode()
+                            .put("Allowed", isAllowed)
+                            .put("Policy", policyName)
+                            .put("Rule", policyName == null ? null : String.valueOf(deciding)));
+        } else if (isAllowed) {
+            terminal.println(verdict);
+        } else {
+            terminal.printError(verdict);
+        }
+        if (!isAllowed) {
+            throw new CommandException("", EXIT_DENIED);
+        }
+    }
+
+    private static Permission parsePermission(String word, String name) {
+        String[] parts = word.split(":", 2);
+        Resource resource = Resource.of(parts[0]).orElse(null);
+        AccessLevel access = parts.length == 2 ? AccessLevel.of(parts[1]).orElse(null) : null;
+        if (resource == null || access == null || access == AccessLevel.DENY) {
+            throw new CommandException(
+                    ("Invalid permission \"%s\": expected RESOURCE:ACCESS, where RESOURCE is"
+                                    + " one of %s and ACCESS is read, list or write")
+                            .formatted(word, List.of(Resource.values())));
+        }
+        return new Permission(resource, access, name);
+    }
+}

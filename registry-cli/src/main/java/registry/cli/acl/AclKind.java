@@ -1,0 +1,270 @@
+package registry.cli.acl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+
+/**
+ * The types of ACL objects, with the create, read, update, delete and list commands that they
+ * share. The behavior follows Consul 1.9.8.
+ */
+public enum AclKind {
+    TOKEN("tokens"),
+    POLICY("policies"),
+    ROLE("roles");
+
+    /** The IDs of the built-in token and policy, keyed by the aliases that {@code -id} accepts. */
+    static final Map<String, String> WELL_KNOWN =
+            Map.of(
+                    "anonymous", "00000000-0000-0000-0000-000000000002",
+                    "global-management", "00000000-0000-0000-0000-000000000001");
+
+    private final String plural;
+
+    AclKind(String plural) {
+        this.plural = plural;
+    }
+
+    /** Returns the name used in commands and API paths. */
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    String path(String id) {
+        return UrlQuery.path("/v1/acl/" + this + "/", id);
+    }
+
+    public void create(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
+        ObjectNode body = body(flags, terminal);
+        if (this == TOKEN) {
+            addToken(body, flags);
+        } else if (flags.get("name").isEmpty()) {
+            throw new CommandException("Missing require '-name' flag");
+        } else {
+            body.put("Name", flags.get("name"));
+        }
+        String errorPrefix = "Failed to create new " + this;
+        show(agent.putJson(errorPrefix, "/v1/acl/" + this, body), flags, terminal);
+    }
+
+    private static void addToken(ObjectNode body, Flags flags) {
+        if (body.deepCopy().without("Description").isEmpty()) {
+            throw new CommandException(
+                    "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once");
+        }
+        body.put("AccessorID", flags.get("accessor"))
+                .put("SecretID", flags.get("secret"))
+                .put("Local", flags.isOn("local"));
+        if (flags.isGiven("expires-ttl")) {
+            body.put("ExpirationTTL", flags.get("expires-ttl"));
+        }
+    }
+
+    public void delete(Flags flags, Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Error deleting " + this;
+        String id = resolveId(flags, agent, errorPrefix);
+        agent.call(errorPrefix, "DELETE", path(id), new UrlQuery());
+        String noun = name().charAt(0) + toString().substring(1);
+        terminal.println("%s \"%s\" deleted successfully".formatted(noun, id));
+    }
+
+    public void list(Flags flags, Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Failed to retrieve the %s list".formatted(this);
+        agent.show(
+                errorPrefix,
+                "/v1/acl/" + plural,
+                all -> {
+                    boolean meta = flags.isOn("meta");
+                    var blocks = new ArrayList<String>();
+                    for (JsonNode each : all) {
+                        blocks.add(
+                                this == TOKEN
+                                        ? AclFormatter.token(each, meta)
+                                        : AclFormatter.listEntry(each, meta));
+                    }
+                    terminal.println(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
+                });
+    }
+
+    public void read(Flags flags, Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Error reading " + this;
+        String id = flags.isOn("self") ? "self" : resolveId(flags, agent, errorPrefix);
+        show(agent.call(errorPrefix, "GET", path(id), new UrlQuery()), flags, terminal);
+    }
+
+    public void update(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
+        String errorPrefix = "Failed to update " + this;
+        String id = resolveId(flags, agent, errorPrefix);
+        JsonNode existing = agent.getJson(errorPrefix, path(id));
+        ObjectNode body = body(flags, terminal);
+        if (this != TOKEN) {
+            boolean renamed = flags.isGiven("id") && flags.isGiven("name");
+            body.put("Name", renamed ? flags.get("name") : existing.path("Name").asText());
+        }
+        mergeExisting(flags, existing, body);
+        show(agent.putJson(errorPrefix, path(id), body), flags, terminal);
+    }
+
+    /**
+     * Copies the fields that an update preserves from the existing object into {@code body}.
+     *
+     * <p>For a token, a field is preserved unless a flag sets it. A list is also preserved if its
+     * merge flag, such as {@code -merge-policies}, is set.
+     *
+     * <p>For a policy or role, nothing is copied if {@code -no-merge} is set. Otherwise, flags add
+     * to the existing lists of policies and identities, and replace any other field that they set.
+     */
+    private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
+        Map<String, List<String>> lists =
+                Map.of(
+                        "Policies", List.of("merge-policies", "policy-id", "policy-name"),
+                        "Roles", List.of("merge-roles", "role-id", "role-name"),
+                        "ServiceIdentities",
+                                List.of("merge-service-identities", "service-identity"),
+                        "NodeIdentities", List.of("merge-node-identities", "node-identity"),
+                        "TemplatedPolicies", List.of("", "templated-policy"));
+        boolean merges = this != TOKEN && !flags.isOn("no-merge");
+        existing.properties()
+                .forEach(field -> {
+                    List<String> options = lists.get(field.getKey());
+                    if (options == null) {
+                        return;
+                    }
+                    boolean kept =
+                            this == TOKEN
+                                    ? flags.isOn(options.getFirst())
+                                            || options.stream().skip(1).noneMatch(flags::isGiven)
+                                    : merges;
+                    if (kept) {
+                        field.getValue().forEach(body.withArray(field.getKey())::add);
+                    }
+                });
+        for (String field : List.of("Description", "Rules", "Datacenters")) {
+            if ((merges || this == TOKEN) && !body.has(field) && existing.has(field)) {
+                body.set(field, existing.get(field));
+            }
+        }
+        if (this == TOKEN) {
+            body.put("Local", existing.path("Local").asBoolean());
+        }
+    }
+
+    /** Returns the full ID of the object that the flags select by ID, unique ID prefix or name. */
+    String resolveId(Flags flags, AgentConnection agent, String errorPrefix) {
+        String id = flags.get("id", flags.get("accessor-id"));
+        id = WELL_KNOWN.getOrDefault(id, id);
+        if (id.length() == 36) {
+            return id;
+        }
+        String name = id.isEmpty() ? flags.get("name") : "";
+        if (id.isEmpty() && name.isEmpty()) {
+            throw new CommandException(
+                    this == TOKEN
+                            ? "Must specify the -id parameter"
+                            : "Must specify either the -id or -name parameters");
+        }
+        var found = new ArrayList<String>();
+        for (JsonNode each : agent.getJson(errorPrefix, "/v1/acl/" + plural)) {
+            String other = each.path(this == TOKEN ? "AccessorID" : "ID").asText();
+            if (name.isEmpty() ? other.startsWith(id) : each.path("Name").asText().equals(name)) {
+                found.add(other);
+            }
+        }
+        if (found.size() != 1) {
+            String count = found.isEmpty() ? "no" : "more than one";
+            String selector = name.isEmpty() ? id : name;
+            throw new CommandException(
+                    "%s: %s %s \"%s\"".formatted(errorPrefix, count, this, selector));
+        }
+        return found.getFirst();
+    }
+
+    void show(Response response, Flags flags, Terminal terminal) {
+        JsonNode object = Json.tree(response.body());
+        if (flags.isJson()) {
+            terminal.printJson(object);
+        } else {
+            boolean meta = flags.isOn("meta");
+            terminal.println(
+                    this == TOKEN
+                            ? AclFormatter.token(object, meta)
+                            : AclFormatter.policyOrRole(object, meta));
+        }
+    }
+
+    /**
+     * Builds the part of the request body that create and update share. It contains the
+     * description, rules, datacenters, policies, roles and identities that the flags specify.
+     */
+    private static ObjectNode body(Flags flags, Terminal terminal) throws IOException {
+        ObjectNode body = Json.mapper().createObjectNode();
+        if (flags.isGiven("description")) {
+            body.put("Description", flags.get("description"));
+        }
+        if (flags.isGiven("rules")) {
+            body.put("Rules", terminal.text(flags.get("rules")));
+        }
+        if (flags.isGiven("valid-datacenter")) {
+            flags.all("valid-datacenter").forEach(body.putArray("Datacenters")::add);
+        }
+        addLinks(body, "Policies", flags, "policy");
+        addLinks(body, "Roles", flags, "role");
+        for (String identity : flagValues(flags, "service-identity")) {
+            String[] parts = identity.split(":", 2);
+            ObjectNode service =
+                    body.withArray("ServiceIdentities").addObject().put("ServiceName", parts[0]);
+            if (parts.length == 2) {
+                ArrayNode datacenters = service.putArray("Datacenters");
+                List.of(parts[1].split(",", -1)).forEach(datacenters::add);
+            }
+        }
+        for (String policy : flags.all("templated-policy")) {
+            String[] parts = policy.split(":", 2);
+            ObjectNode template =
+                    body.withArray("TemplatedPolicies").addObject().put("TemplateName", parts[0]);
+            if (parts.length == 2) {
+                template.putObject("TemplateVariables").put("Name", parts[1]);
+            }
+        }
+        for (String identity : flagValues(flags, "node-identity")) {
+            String[] parts = identity.split(":", -1);
+            if (parts.length != 2) {
+                throw new CommandException(
+                        "Malformed -node-identity argument: \"%s\", expected NODE:DATACENTER"
+                                .formatted(identity));
+            }
+            body.withArray("NodeIdentities")
+                    .addObject()
+                    .put("NodeName", parts[0])
+                    .put("Datacenter", parts[1]);
+        }
+        return body;
+    }
+
+    private static void addLinks(ObjectNode body, String field, Flags flags, String option) {
+        for (String id : flagValues(flags, option + "-id")) {
+            body.withArray(field).addObject().put("ID", id);
+        }
+        for (String name : flagValues(flags, option + "-name")) {
+            body.withArray(field).addObject().put("Name", name);
+        }
+    }
+
+    private static List<String> flagValues(Flags flags, String option) {
+        return flags.inOrder(Set.of(option, "append-" + option));
+    }
+}

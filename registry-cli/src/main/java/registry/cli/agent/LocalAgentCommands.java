@@ -1,0 +1,116 @@
+package registry.cli.agent;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import registry.api.HealthCheck;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
+
+/**
+ * The {@code info}, {@code reload}, {@code monitor} and {@code maint} commands, which act on a
+ * single agent.
+ */
+public final class LocalAgentCommands {
+    private LocalAgentCommands() {}
+
+    public static void info(Flags flags, Terminal terminal, AgentConnection agent) {
+        agent.show(
+                "Error querying agent",
+                "/v1/agent/self#/Stats",
+                stats -> {
+                    stats.propertyStream()
+                            .sorted(Map.Entry.comparingByKey())
+                            .forEach(section -> {
+                                terminal.println(section.getKey() + ":");
+                                section.getValue()
+                                        .propertyStream()
+                                        .map(stat ->
+                                                stat.getKey() + " = " + stat.getValue().asText())
+                                        .sorted()
+                                        .forEach(line -> terminal.println("\t" + line));
+                            });
+                });
+    }
+
+    public static void reload(Flags flags, Terminal terminal, AgentConnection agent) {
+        agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery());
+        terminal.println("Configuration reload triggered");
+    }
+
+    public static void monitor(Flags flags, Terminal terminal, AgentConnection agent) {
+        var urlQuery =
+                new UrlQuery()
+                        .add("loglevel", flags.get("log-level", "INFO"))
+                        .addIf(flags.isOn("log-json"), "logjson", "");
+        // Flush automatically so that each log line appears immediately.
+        var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
+        agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
+        terminal.printError(
+                "Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
+    }
+
+    public static void maintain(Flags flags, Terminal terminal, AgentConnection agent) {
+        boolean enable = flags.isOn("enable");
+        boolean disable = flags.isOn("disable");
+        String service = flags.get("service");
+        if (enable && disable) {
+            throw new CommandException("Only one of -enable or -disable may be provided");
+        }
+        if (!enable && !flags.get("reason").isEmpty()) {
+            throw new CommandException("Reason may only be provided with -enable");
+        }
+        if (!enable && !disable && !service.isEmpty()) {
+            throw new CommandException("Service requires either -enable or -disable");
+        }
+        if (!enable && !disable) {
+            printMaintenance(flags, terminal, agent);
+            return;
+        }
+        String target = service.isEmpty() ? "node" : "service";
+        agent.call(
+                "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", target),
+                "PUT",
+                service.isEmpty()
+                        ? "/v1/agent/maintenance"
+                        : UrlQuery.path("/v1/agent/service/maintenance/", service),
+                new UrlQuery()
+                        .add("enable", String.valueOf(enable))
+                        .addIfNotEmpty("reason", flags.get("reason")));
+        String state = enable ? "enabled" : "disabled";
+        terminal.println(
+                service.isEmpty()
+                        ? "Node maintenance is now " + state
+                        : "Service maintenance is now %s for \"%s\"".formatted(state, service));
+    }
+
+    private static void printMaintenance(Flags flags, Terminal terminal, AgentConnection agent) {
+        String errorPrefix = "Error querying Consul agent";
+        if (flags.isJson()) {
+            terminal.printJson(
+                    agent.getJson(errorPrefix, "/v1/agent/checks")
+                            .valueStream()
+                            .filter(check ->
+                                    HealthCheck.isMaintenance(check.path("CheckID").asText()))
+                            .toList());
+            return;
+        }
+        String node =
+                agent.getJson(errorPrefix, "/v1/agent/self").at("/Config/NodeName").asText("");
+        for (JsonNode check : agent.getJson(errorPrefix, "/v1/agent/checks")) {
+            String id = check.path("CheckID").asText("");
+            String reason = check.path("Notes").asText("");
+            if (id.equals(HealthCheck.NODE_MAINTENANCE)) {
+                terminal.println("Node:\n  Name:   %s\n  Reason: %s\n".formatted(node, reason));
+            } else if (id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
+                terminal.println(
+                        "Service:\n  ID:     %s\n  Reason: %s\n"
+                                .formatted(check.path("ServiceID").asText(""), reason));
+            }
+        }
+    }
+}

@@ -1,0 +1,141 @@
+package registry.cli.agent;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import registry.agent.Agent;
+import registry.agent.Version;
+import registry.agent.config.AgentFlags;
+import registry.agent.config.ConfigException;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+
+/**
+ * The {@code agent}, {@code validate} and {@code version} commands, which do not connect to an
+ * agent.
+ */
+public final class OfflineCommands {
+    private static final String VERSION_PREFIX = "Consul v";
+
+    private OfflineCommands() {}
+
+    /** Runs an agent until it stops. */
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
+        if (!flags.arguments().isEmpty()) {
+            throw new CommandException(
+                    "==> Unexpected extra arguments: [%s]"
+                            .formatted(String.join(" ", flags.arguments())));
+        }
+        try {
+            int code = Agent.run(sources(flags));
+            if (code != 0) {
+                throw new CommandException("", code);
+            }
+        } catch (ConfigException e) {
+            throw new CommandException("==> " + e.getMessage());
+        }
+    }
+
+    public static ConfigSources sources(Flags flags) {
+        return new ConfigSources(
+                flags.isOn("dev"),
+                flags.inOrder(Set.of("config-file", "config-dir")),
+                flags.get("config-format"),
+                flags.all("hcl"),
+                AgentFlags.settings(flags.given()));
+    }
+
+    /** Validates a complete configuration, or files with only service and check definitions. */
+    public static void validate(Flags flags, Terminal terminal, AgentConnection agent) {
+        if (flags.arguments().isEmpty()) {
+            throw new CommandException("Must specify at least one config file or directory");
+        }
+        if (flags.isOn("from-consul")) {
+            report(flags, terminal);
+            return;
+        }
+        ConfigLoader.Validation result =
+                ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
+        boolean isValid = result.errors().isEmpty();
+        if (flags.isJson()) {
+            terminal.printJson(
+                    new TreeMap<>(
+                            Map.of(
+                                    "Valid",
+                                    isValid,
+                                    "Errors",
+                                    result.errors(),
+                                    "Warnings",
+                                    result.warnings())));
+        } else if (!isValid) {
+            terminal.printError("Config validation failed: " + String.join("\n", result.errors()));
+        } else if (!flags.isOn("quiet")) {
+            result.warnings().forEach(terminal::printError);
+            terminal.println("Configuration is valid!");
+        }
+        if (!isValid) {
+            throw new CommandException("");
+        }
+    }
+
+    private static void report(Flags flags, Terminal terminal) {
+        ConfigLoader.Report report =
+                ConfigLoader.report(flags.arguments(), flags.get("config-format"));
+        if (flags.isJson()) {
+            terminal.printJson(
+                    new TreeMap<>(
+                            Map.of(
+                                    "Rejected",
+                                    report.rejected(),
+                                    "Warnings",
+                                    report.warnings(),
+                                    "Supported",
+                                    report.supported())));
+        } else {
+            printSection(terminal, "Rejected (the agent will not start):", report.rejected());
+            printSection(terminal, "Ignored settings and other warnings:", report.warnings());
+            printSection(terminal, "Supported:", report.supported());
+        }
+        if (!report.rejected().isEmpty()) {
+            throw new CommandException("");
+        }
+    }
+
+    private static void printSection(Terminal terminal, String title, List<String> lines) {
+        if (!lines.isEmpty()) {
+            terminal.println(title);
+            lines.forEach(line -> terminal.println("  " + line));
+        }
+    }
+
+    /**
+     * Prints the Consul version that this build is compatible with. The output uses Consul's
+     * format, because scripts parse it. If no flags are given, the launcher script prints the
+     * version without starting a JVM.
+     */
+    public static void version(Flags flags, Terminal terminal, AgentConnection agent) {
+        switch (flags.get("format", "pretty")) {
+            case "pretty" -> {
+                terminal.out().print(Version.TEXT);
+                terminal.out().flush();
+            }
+            case "json" -> {
+                String version =
+                        Version.TEXT.substring(VERSION_PREFIX.length(), Version.TEXT.indexOf('\n'));
+                ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", version);
+                json.put("Revision", "").put("Prerelease", "");
+                json.putObject("RPC").put("Default", 2).put("Min", 2).put("Max", 3);
+                terminal.printJson(json);
+            }
+            default ->
+                    throw new CommandException("Invalid format, valid formats are: [pretty json]");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+package registry.cli.catalog;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ServiceDefinition;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
+
+/** The {@code registry services} subcommands. */
+public final class ServicesCommands {
+    private static final ObjectMapper NON_EMPTY_MAPPER =
+            Json.mapper().copy().setDefaultPropertyInclusion(JsonInclude.Include.NON_EMPTY);
+
+    private static final Pattern TAGGED_ADDRESS = Pattern.compile("([^=]+)=(.+):([0-9]{1,5})");
+
+    private ServicesCommands() {}
+
+    public static void register(Flags flags, Terminal terminal, AgentConnection agent) {
+        boolean hasServiceFlags =
+                Stream.of("address", "id", "kind", "meta", "name", "port", "tag", "tagged-address")
+                        .anyMatch(flags::isGiven);
+        if (!hasServiceFlags && flags.arguments().isEmpty()) {
+            throw new CommandException(
+                    "Service registration requires at least one argument or flags.");
+        }
+        if (hasServiceFlags && !flags.arguments().isEmpty()) {
+            throw new CommandException(
+                    "Service registration accepts either definition files or service flags "
+                            + "(such as -name and -port), but not both.");
+        }
+        List<JsonNode> bodies = new ArrayList<>();
+        if (hasServiceFlags) {
+            bodies.add(registrationFromFlags(flags));
+        } else {
+            ConfigLoader.servicesIn(flags.arguments())
+                    .forEach(service -> bodies.add(registration(service)));
+        }
+        for (JsonNode body : bodies) {
+            String name = body.path("Name").asText();
+            agent.putJson(
+                    "Error registering service \"%s\"".formatted(name),
+                    "/v1/agent/service/register",
+                    body);
+            terminal.println("Registered service: " + name);
+        }
+    }
+
+    private static JsonNode registration(ServiceDefinition service) {
+        JsonNode body = NON_EMPTY_MAPPER.valueToTree(service);
+        for (JsonNode check : body.path("Checks")) {
+            if (check.has("ID")) {
+                ((ObjectNode) check).set("CheckID", ((ObjectNode) check).remove("ID"));
+            }
+        }
+        return body;
+    }
+
+    private static ObjectNode registrationFromFlags(Flags flags) {
+        ObjectNode body =
+                Json.mapper()
+                        .createObjectNode()
+                        .put("Name", flags.get("name"))
+                        .put("ID", flags.get("id"))
+                        .put("Address", flags.get("address"))
+                        .put("Kind", flags.get("kind"))
+                        .put("Port", Long.parseLong(flags.get("port", "0")));
+        flags.all("tag").forEach(body.putArray("Tags")::add);
+        ObjectNode meta = body.putObject("Meta");
+        for (String pair : flags.all("meta")) {
+            String[] parts = pair.split("=", 2);
+            meta.put(parts[0], parts.length == 2 ? parts[1] : "");
+        }
+        ObjectNode addresses = body.putObject("TaggedAddresses");
+        for (String tagged : flags.all("tagged-address")) {
+            Matcher parts = TAGGED_ADDRESS.matcher(tagged);
+            if (!parts.matches()) {
+                throw new CommandException(
+                        "Invalid tagged address \"%s\", expected tag=address:port"
+                                .formatted(tagged));
+            }
+            addresses
+                    .putObject(parts.group(1))
+                    .put("Address", parts.group(2))
+                    .put("Port", Integer.parseInt(parts.group(3)));
+        }
+        return body;
+    }
+
+    public static void deregister(Flags flags, Terminal terminal, AgentConnection agent) {
+        String id = flags.get("id");
+        if (id.isEmpty() && flags.arguments().isEmpty()) {
+            throw new CommandException(
+                    "Service deregistration requires at least one argument or -id.");
+        }
+        if (!id.isEmpty() && !flags.arguments().isEmpty()) {
+            throw new CommandException(
+                    "Service deregistration requires arguments or -id, not both.");
+        }
+        List<String> ids =
+                id.isEmpty()
+                        ? ConfigLoader.servicesIn(flags.arguments()).stream()
+                                .map(ServiceDefinition::id)
+                                .toList()
+                        : List.of(id);
+        for (String each : ids) {
+            agent.call(
+                    "Error deregistering service \"%s\"".formatted(each),
+                    "PUT",
+                    UrlQuery.path("/v1/agent/service/deregister/", each),
+                    new UrlQuery());
+            terminal.println("Deregistered service: " + each);
+        }
+    }
+}

@@ -1,0 +1,386 @@
+package registry.cli.client;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.SocketTimeoutException;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.Locale;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import registry.api.compat.GoBool;
+import registry.api.json.Json;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+import registry.common.net.GoUrl;
+import registry.common.os.DurableFiles;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
+
+/**
+ * The connection from a command to an agent. It is configured by the same flags and environment
+ * variables as the Consul CLI, and reports failures in the same format.
+ *
+ * <p>All request methods throw a {@link CommandException} on a network error. Except for {@code
+ * send} and {@code download}, they also throw it if the response status is not 200. In both cases,
+ * the message starts with the method's {@code errorPrefix} argument.
+ */
+public final class AgentConnection implements AutoCloseable {
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
+
+    private static final Duration SUMMARY_TIMEOUT = Duration.ofSeconds(5);
+    private static final String CONNECT_FAILED = "Error connecting to Consul agent";
+    private static final String CONNECTION_REFUSED_HINT =
+            "\nCheck that the agent is running, or set its address with -http-addr.";
+
+    private final Flags flags;
+    private final Terminal terminal;
+    private @Nullable RegistryClient client;
+    private boolean isAnonymous;
+
+    /** Creates a connection. It reads no files and sends no requests until it is first used. */
+    public AgentConnection(Flags flags, Terminal terminal) {
+        this.flags = flags;
+        this.terminal = terminal;
+    }
+
+    /**
+     * Returns the underlying client, creating it on first use.
+     *
+     * @throws CommandException if the connection flags are invalid
+     */
+    public RegistryClient client() {
+        if (client == null) {
+            client = connect();
+        }
+        return client;
+    }
+
+    private RegistryClient connect() {
+        for (String option : List.of("namespace", "partition")) {
+            if (!List.of("", "default").contains(flags.get(option))) {
+                throw new CommandException(
+                        "-%s=%s: only \"default\" is supported"
+                                .formatted(option, flags.get(option)));
+            }
+        }
+        var headers = new TreeMap<String, String>();
+        String token = token();
+        if (!token.isEmpty()) {
+            headers.put("X-Consul-Token", token);
+        }
+        String credentials = terminal.variable("CONSUL_HTTP_AUTH");
+        if (!credentials.isEmpty()) {
+            byte[] text =
+                    (credentials.contains(":") ? credentials : credentials + ":")
+                            .getBytes(StandardCharsets.UTF_8);
+            headers.put("Authorization", "Basic " + Base64.getEncoder().encodeToString(text));
+        }
+        isAnonymous = token.isEmpty();
+        return RegistryClient.shortLived(address(), headers, tls());
+    }
+
+    private String token() {
+        if (!flags.get("token").isEmpty()) {
+            return flags.get("token");
+        }
+        String file = flags.get("token-file", terminal.variable("CONSUL_HTTP_TOKEN_FILE"));
+        if (file.isEmpty()) {
+            return terminal.variable("CONSUL_HTTP_TOKEN");
+        }
+        try {
+            return Files.readString(Path.of(file)).strip();
+        } catch (IOException e) {
+            throw new CommandException(
+                    "%s: error loading token file %s: %s"
+                            .formatted(CONNECT_FAILED, file, DurableFiles.reason(e)));
+        }
+    }
+
+    private ClientTls tls() {
+        TlsFile ca = file("ca-file", "CONSUL_CACERT");
+        var files =
+                new TlsFiles(
+                        ca == null ? file("ca-path", "CONSUL_CAPATH") : ca,
+                        file("client-cert", "CONSUL_CLIENT_CERT"),
+                        file("client-key", "CONSUL_CLIENT_KEY"));
+        if ((files.certificate() == null) != (files.key() == null)) {
+            throw new CommandException(
+                    CONNECT_FAILED + ": -client-cert and -client-key must be used together");
+        }
+        return new ClientTls(
+                files,
+                isTrue("CONSUL_HTTP_SSL_VERIFY", true),
+                flags.get("tls-server-name", terminal.variable("CONSUL_TLS_SERVER_NAME")),
+                new ClientTls.Options(
+                        "-ca-file", "-client-cert", "-client-key", "-tls-server-name"));
+    }
+
+    private @Nullable TlsFile file(String flag, String variable) {
+        boolean isGiven = !flags.get(flag).isEmpty();
+        String path = isGiven ? flags.get(flag) : terminal.variable(variable);
+        return path.isEmpty() ? null : new TlsFile(isGiven ? "-" + flag : variable, Path.of(path));
+    }
+
+    private boolean isTrue(String variable, boolean defaultValue) {
+        String text = terminal.variable(variable);
+        Boolean value = text.isEmpty() ? Boolean.valueOf(defaultValue) : GoBool.parse(text);
+        if (value == null) {
+            throw new CommandException(
+                    "%s: %s: \"%s\", expected true or false"
+                            .formatted(CONNECT_FAILED, variable, text));
+        }
+        return value;
+    }
+
+    private URI address() {
+        String variable = terminal.variable("CONSUL_HTTP_ADDR");
+        String text = flags.get("http-addr", variable.isEmpty() ? "127.0.0.1:8500" : variable);
+        if (text.startsWith("unix://")) {
+            return RegistryClient.socket(Path.of(text.substring("unix://".length())));
+        }
+        // CONSUL_HTTP_SSL enforces TLS even for an http:// address.
+        boolean secure = isTrue("CONSUL_HTTP_SSL", false) || text.startsWith("https://");
+        String host = text.replaceFirst("^(https?|tcp)://", "").replaceFirst("/+$", "");
+        try {
+            GoUrl address = GoUrl.parse((secure ? "https://" : "http://") + host);
+            if (!address.authority().isEmpty() && !host.contains("://")) {
+                return address.toUri();
+            }
+        } catch (IllegalArgumentException e) {
+            // The invalid address is reported below.
+        }
+        throw new CommandException(
+                "%s: \"%s\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH"
+                        .formatted(CONNECT_FAILED, text));
+    }
+
+    public JsonNode getJson(String errorPrefix, String path) {
+        return getJson(errorPrefix, path, new UrlQuery());
+    }
+
+    public JsonNode getJson(String errorPrefix, String path, UrlQuery urlQuery) {
+        try {
+            return FastJsonParser.read(call(errorPrefix, "GET", path, urlQuery).body());
+        } catch (UncheckedIOException e) {
+            throw new CommandException(errorPrefix + ": " + e.getMessage());
+        }
+    }
+
+    /**
+     * Sends a GET request and prints the response. The response is printed as JSON if {@code
+     * -format=json} is set, and is otherwise passed to {@code formatter}.
+     *
+     * @param path the API path. It may end with {@code #} and a JSON pointer that selects a part of
+     *     the response, as in {@code /v1/agent/self#/Stats}.
+     */
+    public void show(String errorPrefix, String path, Consumer<JsonNode> formatter) {
+        String[] parts = path.split("#", 2);
+        JsonNode response = getJson(errorPrefix, parts[0]).at(parts.length < 2 ? "" : parts[1]);
+        if (flags.isJson()) {
+            terminal.printJson(response);
+        } else {
+            formatter.accept(response);
+        }
+    }
+
+    public Response putJson(String errorPrefix, String path, Object body) {
+        return call(errorPrefix, "PUT", path, new UrlQuery(), Json.write(body));
+    }
+
+    /** Sends a request without a body, and fails unless the status is 200. */
+    public Response call(String errorPrefix, String method, String path, UrlQuery urlQuery) {
+        return call(errorPrefix, method, path, urlQuery, new byte[0]);
+    }
+
+    /** Sends a request, and fails unless the status is 200. */
+    public Response call(
+            String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
+        return requireOk(errorPrefix, send(errorPrefix, method, path, urlQuery, body));
+    }
+
+    /** Sends a request and returns the response regardless of its status. */
+    public Response send(
+            String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
+        return send(errorPrefix, method, path, urlQuery, body, REQUEST_TIMEOUT);
+    }
+
+    public Response send(
+            String errorPrefix,
+            String method,
+            String path,
+            UrlQuery urlQuery,
+            byte[] body,
+            Duration timeout) {
+        Exchange sent = (to, target) -> to.send(method, target, body, timeout);
+        return exchange(errorPrefix, method, path, urlQuery, sent);
+    }
+
+    /**
+     * Streams the response body to {@code to} if the status is 200. Returns the response regardless
+     * of its status.
+     */
+    public Response download(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
+        return exchange(
+                errorPrefix, "GET", path, urlQuery, (from, target) -> from.download(target, to));
+    }
+
+    /**
+     * Streams the response body to {@code to} until the agent ends the response. There is no read
+     * timeout. Fails unless the status is 200.
+     */
+    public Response follow(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
+        Exchange followed = (from, target) -> from.follow(target, to);
+        return requireOk(errorPrefix, exchange(errorPrefix, "GET", path, urlQuery, followed));
+    }
+
+    /** Uploads a file with PUT, and fails unless the status is 200. */
+    public Response upload(String errorPrefix, String path, Path file) {
+        Exchange uploaded = (to, target) -> to.upload(target, file);
+        return requireOk(errorPrefix, exchange(errorPrefix, "PUT", path, new UrlQuery(), uploaded));
+    }
+
+    private interface Exchange {
+        Response with(RegistryClient client, String target)
+                throws IOException, InterruptedException;
+    }
+
+    private Response exchange(
+            String errorPrefix, String method, String path, UrlQuery urlQuery, Exchange exchange) {
+        urlQuery.addIfNotEmpty("dc", flags.get("datacenter"))
+                .addIf(flags.isOn("stale"), "stale", "");
+        String target = path + urlQuery.encoded();
+        RegistryClient agent = client();
+        try {
+            return exchange.with(agent, target);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CommandException("interrupted");
+        } catch (IOException e) {
+            String verb = method.charAt(0) + method.substring(1).toLowerCase(Locale.ROOT);
+            URI to = agent.agent();
+            String cause =
+                    reason(e, to) + (e instanceof ConnectException ? CONNECTION_REFUSED_HINT : "");
+            throw new CommandException(
+                    "%s: %s \"%s%s\": %s".formatted(errorPrefix, verb, to, target, cause));
+        }
+    }
+
+    /** Returns the health summary, or an empty object if it is unavailable. */
+    private JsonNode summary() {
+        try {
+            Response response = client().get("/v1/health/summary", SUMMARY_TIMEOUT);
+            if (response.isOk()) {
+                return FastJsonParser.read(response.body());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (IOException | UncheckedIOException e) {
+            // Ignore the error, because the summary is used only to add hints to other messages.
+        }
+        return Json.mapper().createObjectNode();
+    }
+
+    /** Prints a warning if ACL filtering may be the reason for an empty result. */
+    public void warnIfFiltered() {
+        if (!summary().path("Complete").asBoolean(true)) {
+            terminal.printError("Results may be filtered by ACLs" + missingTokenHint());
+        }
+    }
+
+    private String missingTokenHint() {
+        return isAnonymous ? ". No token was sent; set CONSUL_HTTP_TOKEN or use -token." : "";
+    }
+
+    /**
+     * Returns the response if its status is 200. Otherwise throws a {@code CommandException}, whose
+     * message includes advice for common errors.
+     */
+    public Response requireOk(String errorPrefix, Response response) {
+        if (response.status() != 200) {
+            throw new CommandException(
+                    "%s: Unexpected response code: %d (%s)%s"
+                            .formatted(
+                                    errorPrefix,
+                                    response.status(),
+                                    response.text(),
+                                    advice(response)));
+        }
+        return response;
+    }
+
+    private String advice(Response response) {
+        if (response.text().strip().equals("ACL not found")) {
+            return "\nThe token does not exist. It may have been deleted or may have expired.";
+        }
+        if (response.text().startsWith("ACL not found:")) {
+            return ""; // The message already names the missing object, such as an auth method.
+        }
+        if (response.text().contains("reset index")) {
+            return "\nIf the bootstrap token is lost, write the reset index to the file "
+                    + "acl-bootstrap-reset in the leader's data directory and try again.";
+        }
+        if (response.status() == 403 && isAnonymous) {
+            return "\nThis request requires an ACL token" + missingTokenHint();
+        }
+        return response.text().contains("No cluster leader")
+                ? ("\n" + summary().path("Message").asText()).stripTrailing()
+                : "";
+    }
+
+    /**
+     * Describes a network failure. Lookup failures, timeouts, refused connections and unexpected
+     * end of file use the same text as Go. Other failures keep the exception's message.
+     */
+    public static String reason(IOException failure, URI agent) {
+        if (agent.getScheme().equals("unix") && failure instanceof ConnectException) {
+            return String.valueOf(failure.getMessage());
+        }
+        GoUrl url = GoUrl.parse(agent.toString());
+        String host = url.host();
+        int port = url.port();
+        String message = String.valueOf(failure.getMessage());
+        return switch (failure) {
+            case UnknownHostException e -> "dial tcp: lookup %s: no such host".formatted(host);
+            case SocketTimeoutException e when message.startsWith("Connect") ->
+                    "dial tcp %s:%d: i/o timeout".formatted(resolveAddress(host), port);
+            case SocketTimeoutException e -> "context deadline exceeded";
+            case ConnectException e ->
+                    "dial tcp %s:%d: connect: connection refused"
+                            .formatted(resolveAddress(host), port);
+            default -> message.contains("end of file") ? "EOF" : message;
+        };
+    }
+
+    private static String resolveAddress(String host) {
+        try {
+            String address = InetAddress.getByName(host).getHostAddress();
+            return address.contains(":") ? "[" + address + "]" : address;
+        } catch (UnknownHostException e) {
+            return host;
+        }
+    }
+
+    @Override
+    public void close() {
+        if (client != null) {
+            client.close();
+        }
+    }
+}

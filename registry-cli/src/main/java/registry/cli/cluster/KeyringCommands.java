@@ -1,0 +1,92 @@
+package registry.cli.cluster;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.security.SecureRandom;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
+
+/**
+ * The {@code registry keygen} and {@code registry keyring} commands, which manage gossip encryption
+ * keys.
+ */
+public final class KeyringCommands {
+    private static final int KEY_BYTES = 32;
+    private static final String PATH = "/v1/operator/keyring";
+    private static final List<Change> CHANGES =
+            List.of(
+                    new Change("install", "POST", "Installing new gossip encryption key..."),
+                    new Change("use", "PUT", "Changing primary gossip encryption key..."),
+                    new Change("remove", "DELETE", "Removing gossip encryption key..."));
+
+    private KeyringCommands() {}
+
+    /** A keyring operation: its flag, its HTTP method and the message printed when it starts. */
+    private record Change(String flag, String method, String notice) {}
+
+    public static void keygen(Flags flags, Terminal terminal, AgentConnection agent) {
+        var key = new byte[KEY_BYTES];
+        new SecureRandom().nextBytes(key);
+        terminal.println(Base64.getEncoder().encodeToString(key));
+    }
+
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
+        List<Change> changes =
+                CHANGES.stream().filter(change -> !flags.get(change.flag()).isEmpty()).toList();
+        boolean lists = flags.isOn("list") || flags.isOn("list-primary");
+        if (changes.size() + (lists ? 1 : 0) > 1) {
+            throw new CommandException("Only a single action is allowed");
+        }
+        if (changes.isEmpty() && !lists) {
+            throw CommandException.usageError("");
+        }
+        if (flags.isOn("local-only") && !lists) {
+            throw new CommandException(
+                    "Error validating local-only: local-only can only be set for list requests");
+        }
+        var urlQuery =
+                new UrlQuery()
+                        .addIf(
+                                flags.isGiven("relay-factor"),
+                                "relay-factor",
+                                flags.get("relay-factor"))
+                        .addIf(flags.isOn("local-only"), "local-only", "true");
+        if (lists) {
+            list(flags, terminal, agent, urlQuery);
+        } else {
+            Change change = changes.getFirst();
+            terminal.println("==> " + change.notice());
+            byte[] key = Json.write(Map.of("Key", flags.get(change.flag())));
+            agent.call("error", change.method(), PATH, urlQuery, key);
+        }
+    }
+
+    private static void list(
+            Flags flags, Terminal terminal, AgentConnection agent, UrlQuery urlQuery) {
+        if (flags.isJson()) {
+            terminal.printJson(agent.getJson("error", PATH, urlQuery));
+            return;
+        }
+        terminal.println("==> Gathering installed encryption keys...");
+        for (JsonNode pool : agent.getJson("error", PATH, urlQuery)) {
+            terminal.println("");
+            terminal.println(
+                    pool.path("WAN").asBoolean()
+                            ? "WAN:"
+                            : pool.path("Datacenter").asText() + " (LAN):");
+            String nodes = pool.path("NumNodes").asText();
+            pool.path(flags.isOn("list-primary") ? "PrimaryKeys" : "Keys")
+                    .properties()
+                    .forEach(key -> {
+                        String holders = key.getValue().asText();
+                        terminal.println("  %s [%s/%s]".formatted(key.getKey(), holders, nodes));
+                    });
+        }
+    }
+}

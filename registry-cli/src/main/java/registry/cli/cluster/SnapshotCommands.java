@@ -1,0 +1,336 @@
+package registry.cli.cluster;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Progress;
+import registry.cli.terminal.Terminal;
+import registry.cli.terminal.TextTable;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
+import registry.consul.ConsulAgentStateReader;
+import registry.consul.ConsulExport;
+import registry.consul.ConsulState;
+import registry.consul.SnapshotMeta;
+import registry.server.fsm.Features;
+import registry.server.fsm.Fsm;
+import registry.server.raft.SnapshotFile;
+import registry.server.snapshot.ArchiveInfo;
+import registry.server.snapshot.SnapshotArchive;
+import registry.server.state.State;
+import registry.server.state.StateCodec;
+
+/** The {@code registry snapshot} subcommands and {@code registry import}. */
+public final class SnapshotCommands {
+    private static final String SAVE_FAILED = "Error saving snapshot";
+    private static final String RESTORE_FAILED = "Error restoring snapshot";
+    private static final String IMPORT_FAILED = "Error importing";
+
+    private SnapshotCommands() {}
+
+    public static void save(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        Path file = file(flags);
+        String format = flags.get("format", "registry");
+        if (!format.equals("registry") && !format.equals("consul")) {
+            throw new CommandException(
+                    "Invalid -format \"%s\", expected registry or consul".formatted(format));
+        }
+        Path partial = Path.of(file + ".unverified");
+        long index;
+        try (var _ =
+                Progress.start(
+                        terminal, () -> "Saving snapshot: " + size(partial.toFile().length()))) {
+            try (OutputStream out = new BufferedOutputStream(PrivateFiles.create(partial))) {
+                Response response =
+                        agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
+                agent.requireOk(SAVE_FAILED, response);
+            }
+            try (InputStream in = Files.newInputStream(partial)) {
+                index = SnapshotArchive.inspect(in).info().index();
+            } catch (IOException e) {
+                throw new CommandException(
+                        "Error verifying snapshot file: " + DurableFiles.explain(e));
+            }
+            if (format.equals("consul")) {
+                convertToConsulFormat(partial);
+            }
+            Files.move(partial, file, StandardCopyOption.REPLACE_EXISTING);
+        } catch (IOException e) {
+            throw new CommandException("Error writing snapshot file: " + DurableFiles.explain(e));
+        } finally {
+            Files.deleteIfExists(partial);
+        }
+        terminal.println("Saved and verified snapshot to index " + index);
+    }
+
+    private static void convertToConsulFormat(Path file) throws IOException {
+        Path translated = Path.of(file + ".consul");
+        try {
+            try (InputStream in = DurableFiles.open(file)) {
+                ConsulExport.write(in, translated);
+            }
+            ConsulState.open(translated);
+            Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
+        } finally {
+            Files.deleteIfExists(translated);
+        }
+    }
+
+    public static void restore(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        Path file = existingFile(flags);
+        String report = "";
+        try (var _ = Progress.start(terminal, () -> "Restoring snapshot")) {
+            if (SnapshotFile.isSnapshotFile(file)) {
+                upload(agent, out -> convert(file, out));
+            } else {
+                report = restore(agent, file, flags);
+            }
+        }
+        terminal.println("Restored snapshot");
+        if (!report.isEmpty()) {
+            terminal.println(report);
+        }
+    }
+
+    /**
+     * Restores a snapshot archive or the data directory of a Consul server.
+     *
+     * @return the import report for Consul data, or "" for a registry snapshot
+     */
+    private static String restore(AgentConnection agent, Path from, Flags flags) {
+        return Files.isDirectory(from)
+                ? restoreDirectory(agent, from, flags.get("datacenter", "dc1"))
+                : agent.upload(RESTORE_FAILED, "/v1/snapshot", from).text().strip();
+    }
+
+    private static String restoreDirectory(
+            AgentConnection agent, Path directory, String datacenter) {
+        try {
+            if (!ConsulState.isAt(directory)) {
+                throw new CommandException(
+                        "%s: %s is not the data directory of a Consul server"
+                                .formatted(RESTORE_FAILED, directory));
+            }
+            ConsulState.Imported imported = ConsulState.open(directory).convert(datacenter);
+            upload(agent, imported::writeTo);
+            return imported.report().text();
+        } catch (IOException e) {
+            throw new CommandException(RESTORE_FAILED + ": " + DurableFiles.explain(e));
+        }
+    }
+
+    /**
+     * Converts a server's internal Raft snapshot to a snapshot archive. The internal snapshot has a
+     * different format and contains additional data.
+     */
+    private static void convert(Path raftSnapshot, OutputStream out) throws IOException {
+        State state;
+        try (InputStream in = SnapshotFile.openVerified(raftSnapshot)) {
+            state = new StateCodec(Fsm.TABLES).read(in, Features.SUPPORTED_LEVEL);
+        }
+        String id = raftSnapshot.getFileName().toString();
+        var info = new ArchiveInfo(id, state.index(), 0, SnapshotArchive.VERSION, "", "");
+        SnapshotArchive.write(info, state, Fsm.TABLES, out);
+    }
+
+    private interface Archive {
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    private static void upload(AgentConnection agent, Archive archive) throws IOException {
+        Path file = Files.createTempFile("registry-restore-", ".snap");
+        try {
+            try (var to = new BufferedOutputStream(Files.newOutputStream(file))) {
+                archive.writeTo(to);
+            }
+            agent.upload(RESTORE_FAILED, "/v1/snapshot", file);
+        } finally {
+            Files.deleteIfExists(file);
+        }
+    }
+
+    public static void decode(Flags flags, Terminal terminal, AgentConnection agent) {
+        Path file = existingFile(flags);
+        Consumer<JsonNode> lines = line -> terminal.println(line.toString());
+        try {
+            if (ConsulState.isAt(file)) {
+                ConsulState.open(file).decode(lines);
+            } else {
+                try (InputStream in = DurableFiles.open(file)) {
+                    ConsulExport.decode(in, lines);
+                }
+            }
+        } catch (IOException e) {
+            throw new CommandException("Error reading snapshot: " + DurableFiles.explain(e));
+        }
+    }
+
+    public static void inspect(Flags flags, Terminal terminal, AgentConnection agent) {
+        Path file = existingFile(flags);
+        ObjectNode header;
+        List<StateCodec.Size> sizes;
+        try {
+            if (ConsulState.isAt(file)) {
+                // For a data directory, the index and term are those of the last log entry.
+                ConsulState state = ConsulState.open(file);
+                SnapshotMeta meta = state.meta();
+                sizes = state.sizes();
+                long size =
+                        Files.isDirectory(file)
+                                ? sizes.stream().mapToLong(StateCodec.Size::bytes).sum()
+                                : Files.size(file);
+                header =
+                        header(meta.id(), size, meta.index(), meta.term(), meta.version())
+                                .put("MadeBy", "Consul");
+            } else {
+                try (InputStream in = DurableFiles.open(file)) {
+                    SnapshotArchive.Contents contents = SnapshotArchive.inspect(in);
+                    ArchiveInfo info = contents.info();
+                    sizes = contents.tables();
+                    header =
+                            header(
+                                    info.id(),
+                                    Files.size(file),
+                                    info.index(),
+                                    info.term(),
+                                    info.version());
+                }
+            }
+        } catch (IOException e) {
+            throw new CommandException("Error reading snapshot: " + DurableFiles.explain(e));
+        }
+        List<StateCodec.Size> tables =
+                sizes.stream()
+                        .filter(table -> table.rows() > 0)
+                        .sorted(Comparator.comparingLong(StateCodec.Size::bytes).reversed())
+                        .toList();
+        long totalSize = tables.stream().mapToLong(StateCodec.Size::bytes).sum();
+        if (flags.isJson()) {
+            ObjectNode json = Json.mapper().createObjectNode().set("Meta", header);
+            ArrayNode stats = json.putArray("Stats");
+            tables.forEach(table ->
+                    stats.addObject()
+                            .put("Name", table.table())
+                            .put("Sum", table.bytes())
+                            .put("Count", table.rows()));
+            terminal.printJson(json.put("TotalSize", totalSize));
+            return;
+        }
+        var headerText = new TextTable(TextTable.WIDE);
+        header.forEachEntry((name, value) ->
+                headerText.row(name.equals("MadeBy") ? "Made by" : name, value.asText()));
+        var statsText =
+                new TextTable(TextTable.WIDE)
+                        .row(" Type", "Count", "Size")
+                        .row(" ----", "----", "----");
+        tables.forEach(table ->
+                statsText.row(
+                        " " + table.table(), Integer.toString(table.rows()), size(table.bytes())));
+        statsText.row(" ----", "----", "----").row(" Total", "", size(totalSize));
+        terminal.println(headerText.text() + "\n\n\n" + statsText.text());
+    }
+
+    private static ObjectNode header(String id, long size, long index, long term, int version) {
+        return Json.mapper()
+                .createObjectNode()
+                .put("ID", id)
+                .put("Size", size)
+                .put("Index", index)
+                .put("Term", term)
+                .put("Version", version);
+    }
+
+    /** Formats a size as Consul does, such as 1.5KB. */
+    private static String size(long bytes) {
+        if (bytes < 1024) {
+            return bytes + "B";
+        }
+        double value = bytes;
+        String unit = "";
+        for (String next : new String[] {"KB", "MB", "GB", "TB"}) {
+            if (value < 1024) {
+                break;
+            }
+            value /= 1024;
+            unit = next;
+        }
+        return String.format(Locale.ROOT, "%.1f%s", value, unit).replace(".0", "");
+    }
+
+    /** Returns the required FILE argument. */
+    private static Path file(Flags flags) {
+        if (flags.arguments().isEmpty()) {
+            throw new CommandException("Missing FILE argument");
+        }
+        return Path.of(flags.argument());
+    }
+
+    private static Path existingFile(Flags flags) {
+        Path file = file(flags);
+        if (!Files.exists(file)) {
+            throw new CommandException(
+                    "Error opening snapshot file: open %s: no such file or directory"
+                            .formatted(file));
+        }
+        return file;
+    }
+
+    /** Runs {@code registry import}, which imports a Consul snapshot or data directory. */
+    public static void importAll(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        Path path = existingFile(flags);
+        boolean hasState = ConsulState.isAt(path);
+        if (!hasState && !ConsulAgentStateReader.existsIn(path)) {
+            throw new CommandException(
+                    "%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
+        }
+        if (hasState) {
+            String report;
+            try (var _ = Progress.start(terminal, () -> "Importing Consul data")) {
+                report = restore(agent, path, flags);
+            }
+            terminal.println(report);
+        }
+        if (Files.isDirectory(path)) {
+            ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());
+            register(terminal, agent, "service", files.services());
+            register(terminal, agent, "check", files.checks());
+            files.unreadable().forEach(file -> terminal.printError("Skipped: " + file));
+        }
+    }
+
+    private static void register(
+            Terminal terminal, AgentConnection agent, String kind, List<ObjectNode> bodies) {
+        int registered = 0;
+        for (ObjectNode body : bodies) {
+            try {
+                agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
+                registered++;
+            } catch (CommandException e) {
+                terminal.printError(
+                        "Skipped: %s %s: %s".formatted(kind, body.path("ID").asText(), e.text()));
+            }
+        }
+        terminal.println("Registered %ss: %d".formatted(kind, registered));
+    }
+}

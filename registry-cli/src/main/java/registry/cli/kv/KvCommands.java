@@ -1,0 +1,352 @@
+package registry.cli.kv;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.client.FastJsonParser;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Progress;
+import registry.cli.terminal.Terminal;
+import registry.cli.terminal.TextTable;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+
+/** The {@code registry kv} subcommands. */
+public final class KvCommands {
+    private static final String READ_FAILED = "Error querying Consul agent";
+
+    private KvCommands() {}
+
+    public static void read(Flags flags, Terminal terminal, AgentConnection agent) {
+        String key = key(flags.argument());
+        boolean keys = flags.isOn("keys");
+        boolean recurse = flags.isOn("recurse");
+        if (key.isEmpty() && !keys && !recurse) {
+            throw new CommandException("Error! Missing KEY argument");
+        }
+        String separator = flags.get("separator", "/");
+        var urlQuery =
+                new UrlQuery()
+                        .addIf(keys, "keys", "")
+                        .addIf(keys && !separator.isEmpty(), "separator", separator)
+                        .addIf(recurse && !keys, "recurse", "");
+        if (recurse && !keys && !flags.isJson()) {
+            var delimiter = new AtomicReference<>("");
+            forEachEntry(
+                    agent,
+                    key,
+                    pair -> {
+                        boolean isDetailed = flags.isOn("detailed");
+                        terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
+                        terminal.println(
+                                isDetailed
+                                        ? detailed(pair, flags)
+                                        : pair.path("Key").asText() + ":" + text(pair, flags));
+                    });
+            return;
+        }
+        JsonNode found = find(agent, key, urlQuery);
+        if (found.isEmpty() && !keys && !recurse) {
+            throw new CommandException("Error! No key exists at: " + key);
+        }
+        if (flags.isJson()) {
+            terminal.printJson(keys || recurse ? found : found.path(0));
+        } else if (keys) {
+            found.forEach(name -> terminal.println(name.asText()));
+        } else if (flags.isOn("detailed")) {
+            terminal.println(detailed(found.path(0), flags));
+        } else if (flags.isOn("base64")) {
+            terminal.println(text(found.path(0), flags));
+        } else {
+            // Write the raw bytes, because the value may be binary.
+            terminal.out().writeBytes(value(found.path(0)));
+            terminal.println("");
+        }
+    }
+
+    private static String text(JsonNode pair, Flags flags) {
+        return flags.isOn("base64")
+                ? Base64.getEncoder().encodeToString(value(pair))
+                : new String(value(pair), StandardCharsets.UTF_8);
+    }
+
+    private static String detailed(JsonNode pair, Flags flags) {
+        var textTable = new TextTable(TextTable.WIDE);
+        for (String name : List.of("CreateIndex", "Flags", "Key", "LockIndex", "ModifyIndex")) {
+            textTable.row(name, pair.path(name).asText());
+        }
+        String session = pair.path("Session").asText("");
+        textTable.row("Session", session.isEmpty() ? "-" : session).row("Value", "");
+        String value = text(pair, flags);
+        return textTable.text() + (value.isEmpty() ? "" : " ".repeat(12) + value);
+    }
+
+    public static void write(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        List<String> arguments = flags.arguments();
+        String key = arguments.isEmpty() ? "" : key(arguments.getFirst());
+        if (key.isEmpty()) {
+            throw new CommandException("Error! Missing KEY argument");
+        }
+        if (arguments.size() > 2) {
+            throw new CommandException(
+                    "Error! Too many arguments (expected 1 or 2, got %d)"
+                            .formatted(arguments.size()));
+        }
+        boolean acquire = flags.isOn("acquire");
+        boolean release = flags.isOn("release") && !acquire;
+        String session = flags.get("session");
+        if ((acquire || release) && session.isEmpty()) {
+            throw new CommandException(
+                    "Error! Missing -session (required with -acquire and -release)");
+        }
+        byte[] data = arguments.size() == 2 ? terminal.data(arguments.get(1)) : new byte[0];
+        if (flags.isOn("base64")) {
+            try {
+                data = Base64.getMimeDecoder().decode(data);
+            } catch (IllegalArgumentException e) {
+                throw new CommandException("Error! Cannot base 64 decode data: " + e.getMessage());
+            }
+        }
+        boolean cas = flags.isOn("cas");
+        var urlQuery =
+                new UrlQuery()
+                        .addIf(cas && !acquire && !release, "cas", flags.get("modify-index", "0"))
+                        .addIf(acquire, "acquire", session)
+                        .addIf(release, "release", session)
+                        .addIf(!flags.get("flags", "0").equals("0"), "flags", flags.get("flags"));
+        String errorPrefix =
+                cas || acquire || release
+                        ? "Error! Did not write to " + key
+                        : "Error! Failed writing data";
+        if (!agent.call(errorPrefix, "PUT", path(key), urlQuery, data).text().contains("true")) {
+            throw new CommandException(
+                    acquire
+                            ? "Error! Did not acquire lock"
+                            : release
+                                    ? "Error! Did not release lock"
+                                    : "Error! Did not write to %s: CAS failed".formatted(key));
+        }
+        String done =
+                acquire ? "Lock acquired on" : release ? "Lock released on" : "Data written to";
+        terminal.println("Success! %s: %s".formatted(done, key));
+    }
+
+    public static void remove(Flags flags, Terminal terminal, AgentConnection agent) {
+        String key = key(flags.argument());
+        boolean recurse = flags.isOn("recurse");
+        boolean cas = flags.isOn("cas");
+        String index = flags.get("modify-index", "0");
+        if (key.isEmpty() && !recurse) {
+            throw new CommandException("Error! Missing KEY argument");
+        }
+        if (cas && recurse) {
+            throw new CommandException("Cannot specify both -cas and -recurse!");
+        }
+        if (cas && index.equals("0")) {
+            throw new CommandException(
+                    "Cannot delete a key that does not exist. Provide a -modify-index greater than than 0.");
+        }
+        if (!cas && !index.equals("0")) {
+            throw new CommandException("Cannot specify -modify-index without -cas!");
+        }
+        var urlQuery = new UrlQuery().addIf(cas, "cas", index).addIf(recurse, "recurse", "");
+        String errorPrefix =
+                "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
+        if (!agent.call(errorPrefix, "DELETE", path(key), urlQuery).text().contains("true")
+                && cas) {
+            throw new CommandException(errorPrefix + ": CAS failed");
+        }
+        terminal.println(
+                (recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
+    }
+
+    public static void export(Flags flags, Terminal terminal, AgentConnection agent) {
+        PrintStream out = terminal.out();
+        var delimiter = new AtomicReference<>("[\n");
+        var count = new AtomicLong();
+        try (var _ =
+                Progress.startIfOutputRedirected(terminal, () -> "Exported " + count + " keys")) {
+            forEachEntry(
+                    agent,
+                    key(flags.argument()),
+                    pair -> {
+                        count.incrementAndGet();
+                        out.print(delimiter.getAndSet(",\n"));
+                        out.print(
+                                "\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
+                                        .formatted(
+                                                Terminal.escaped(pair.path("Key").toString()),
+                                                pair.path("Flags").asText("0")));
+                        out.print(pair.path("Value").asText("") + "\"\n\t}");
+                    });
+        }
+        terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
+    }
+
+    public static void importEntries(Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException {
+        if (flags.arguments().size() > 1) {
+            throw new CommandException(
+                    "Error! Too many arguments (expected 1, got %d)"
+                            .formatted(flags.arguments().size()));
+        }
+        if (flags.arguments().isEmpty()) {
+            throw new CommandException("Error! Missing DATA argument");
+        }
+        String argument = flags.argument();
+        if (!argument.equals("-")) {
+            importEntries(flags, terminal, agent, () -> Terminal.open(argument));
+            return;
+        }
+        // Copy standard input to a file, because the import reads the data twice and the data may
+        // not fit in memory.
+        Path copy = Files.createTempFile("registry-import-", ".json");
+        try {
+            // Do not use Files.copy, which would recreate the file without its owner-only
+            // permissions.
+            try (OutputStream out = Files.newOutputStream(copy)) {
+                terminal.in().transferTo(out);
+            }
+            importEntries(flags, terminal, agent, () -> Files.newInputStream(copy));
+        } finally {
+            Files.delete(copy);
+        }
+    }
+
+    /** The input of an import, which can be opened more than once. */
+    private interface Source {
+        InputStream open() throws IOException;
+    }
+
+    /**
+     * Imports the entries in two passes. The first pass checks that the whole input can be decoded,
+     * and the second writes the entries.
+     */
+    private static void importEntries(
+            Flags flags, Terminal terminal, AgentConnection agent, Source source)
+            throws IOException {
+        var total = new AtomicLong();
+        var imported = new AtomicLong();
+        try (var _ =
+                Progress.startIfOutputRedirected(
+                        terminal, () -> "Imported " + imported + " of " + total + " keys")) {
+            readEntries(
+                    source,
+                    entry -> {
+                        decodeValue(entry);
+                        total.incrementAndGet();
+                    });
+            readEntries(
+                    source,
+                    entry -> {
+                        importEntry(flags, terminal, agent, entry);
+                        imported.incrementAndGet();
+                    });
+        }
+    }
+
+    private static void readEntries(Source source, Consumer<JsonNode> consumer) throws IOException {
+        try (InputStream in = source.open();
+                MappingIterator<JsonNode> entries =
+                        Json.mapper().readerFor(JsonNode.class).readValues(in)) {
+            while (entries.hasNextValue()) {
+                consumer.accept(entries.nextValue());
+            }
+        } catch (JsonProcessingException e) {
+            throw new CommandException("Cannot unmarshal data: " + e.getMessage());
+        }
+    }
+
+    private static byte[] decodeValue(JsonNode entry) {
+        try {
+            return Base64.getDecoder().decode(field(entry, "value"));
+        } catch (IllegalArgumentException e) {
+            throw new CommandException("Error base 64 decoding value: " + e.getMessage());
+        }
+    }
+
+    private static void importEntry(
+            Flags flags, Terminal terminal, AgentConnection agent, JsonNode entry) {
+        String key = withTrailingSlash(key(flags.get("prefix"))) + key(field(entry, "key"));
+        String number = field(entry, "flags");
+        var urlQuery = new UrlQuery().addIf(!Set.of("", "0").contains(number), "flags", number);
+        String errorPrefix = "Error! Failed writing data for key " + key;
+        agent.call(errorPrefix, "PUT", path(key), urlQuery, decodeValue(entry));
+        terminal.println("Imported: " + key);
+    }
+
+    /**
+     * Returns a field of an entry, or "" if it is missing. The name is case-insensitive so that
+     * both the output of {@code kv export} and the response of {@code /v1/kv/?recurse} can be
+     * imported.
+     */
+    private static String field(JsonNode entry, String name) {
+        return entry.propertyStream()
+                .filter(member -> member.getKey().equalsIgnoreCase(name))
+                .map(member -> member.getValue().asText(""))
+                .findFirst()
+                .orElse("");
+    }
+
+    /**
+     * Streams the entries under a prefix one at a time, because the whole response may not fit in
+     * memory.
+     */
+    private static void forEachEntry(
+            AgentConnection agent, String prefix, Consumer<JsonNode> pairs) {
+        Response response =
+                agent.download(
+                        READ_FAILED,
+                        path(prefix),
+                        new UrlQuery().add("recurse", ""),
+                        new JsonArraySplitter(json -> pairs.accept(FastJsonParser.read(json))));
+        if (response.status() != 404) {
+            agent.requireOk(READ_FAILED, response);
+        }
+    }
+
+    /** Returns the entries or keys that match a query, or an empty array if there are none. */
+    static JsonNode find(AgentConnection agent, String key, UrlQuery urlQuery) {
+        Response response = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
+        return response.status() == 404
+                ? JsonNodeFactory.instance.arrayNode()
+                : FastJsonParser.read(agent.requireOk(READ_FAILED, response).body());
+    }
+
+    /** Removes the leading slash, if any, from a key given by the user. */
+    public static String key(String input) {
+        return input.startsWith("/") ? input.substring(1) : input;
+    }
+
+    /** Appends a slash to a prefix unless it is empty or already ends with one. */
+    public static String withTrailingSlash(String prefix) {
+        return prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
+    }
+
+    public static String path(String key) {
+        return UrlQuery.path("/v1/kv/", key);
+    }
+
+    /** Returns the decoded value of an entry. A null value is returned as an empty array. */
+    public static byte[] value(JsonNode pair) {
+        return Base64.getDecoder().decode(pair.path("Value").asText(""));
+    }
+}

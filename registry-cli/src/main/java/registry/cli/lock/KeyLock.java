@@ -1,0 +1,81 @@
+package registry.cli.lock;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import registry.cli.terminal.CommandException;
+import registry.common.client.UrlQuery;
+
+/** An exclusive lock on one KV key. The session that has acquired the key holds the lock. */
+record KeyLock(LockSession session, String path) implements ClusterLock {
+    /**
+     * The value of the KV {@code Flags} field that marks a lock key for Consul clients:
+     * 0x2ddccbc058a50c18.
+     */
+    static final String FLAGS = "3304740253564472344";
+
+    /**
+     * The delay before retrying after a failed attempt to acquire the key, for example during a
+     * lock-delay.
+     */
+    private static final Duration LOCK_DELAY_POLL_INTERVAL = Duration.ofSeconds(1);
+
+    @Override
+    public void acquire(Runnable onBusy) throws InterruptedException {
+        long index = 0;
+        while (true) {
+            LockSession.Pairs read = session.read(path, false, index);
+            JsonNode pair = read.list().path(0);
+            if (!pair.isMissingNode() && !LockSession.hasFlags(pair, FLAGS)) {
+                throw new CommandException("Existing key does not match lock use");
+            }
+            String holder = pair.path("Session").asText();
+            if (!holder.isEmpty() && !holder.equals(session.id())) {
+                onBusy.run();
+                index = read.index();
+                continue;
+            }
+            var query = new UrlQuery().add("acquire", session.id()).add("flags", FLAGS);
+            if (session.write(path, query, new byte[0])) {
+                return;
+            }
+            if (session.hasEnded()) {
+                throw new CommandException(
+                        "the session was invalidated while waiting for the lock");
+            }
+            // Another client acquired the lock first, or a lock-delay is in effect. Poll, because
+            // the end of a lock-delay does not wake blocking queries.
+            onBusy.run();
+            index = 0;
+            Thread.sleep(LOCK_DELAY_POLL_INTERVAL);
+        }
+    }
+
+    @Override
+    public void awaitLoss() throws InterruptedException {
+        session.awaitLockLoss(index -> {
+            LockSession.Pairs read = session.read(path, false, index);
+            String holder = read.list().path(0).path("Session").asText();
+            return holder.equals(session.id()) && !session.hasEnded() ? read.index() : -1;
+        });
+    }
+
+    @Override
+    public void release() {
+        session.write(
+                path, new UrlQuery().add("release", session.id()).add("flags", FLAGS), new byte[0]);
+    }
+
+    @Override
+    public boolean cleanUp() {
+        JsonNode pair = session.read(path, false, 0).list().path(0);
+        if (pair.isMissingNode()) {
+            return true;
+        }
+        if (!LockSession.hasFlags(pair, FLAGS)) {
+            throw new CommandException("Existing key does not match lock use");
+        }
+        return pair.path("Session").asText().isEmpty()
+                && session.delete(
+                        path, new UrlQuery().add("cas", pair.path("ModifyIndex").asText()));
+    }
+}

@@ -1,0 +1,258 @@
+package registry.cli.lock;
+
+import java.io.File;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.agent.watch.ScriptWatchHandler;
+import registry.cli.client.AgentConnection;
+import registry.cli.kv.KvCommands;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.os.HostEnvironment;
+
+/**
+ * The {@code registry lock} command, which runs a child process while holding a lock. The behavior
+ * follows Consul 1.9.8.
+ */
+public final class LockCommand {
+    /** The name of the lock key under the prefix. */
+    static final String LOCK = ".lock";
+
+    private static final int CHILD_FAILED = 2;
+    private static final String LOCK_LOST_MESSAGE = "Lock lost, killing child";
+    private static final String RENEWAL_OVERDUE_MESSAGE =
+            ("The session was not renewed for %d s, so another client might acquire "
+                            + "the lock. Killing the child process.")
+                    .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds());
+
+    /** The reason for terminating the child early, or null if there is none. */
+    private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
+
+    private static final Duration NO_TIMEOUT = Duration.ofNanos(Long.MAX_VALUE);
+
+    private final Terminal terminal;
+    private final boolean verbose;
+
+    /** The thread that runs {@code registry lock}. Interrupting it terminates the child process. */
+    private final Thread command = Thread.currentThread();
+
+    private LockCommand(Terminal terminal, boolean verbose) {
+        this.terminal = terminal;
+        this.verbose = verbose;
+    }
+
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent)
+            throws InterruptedException {
+        if (flags.arguments().size() < 2) {
+            throw new CommandException("Key prefix and child command must be specified");
+        }
+        new LockCommand(terminal, flags.isOn("verbose")).run(flags, agent);
+    }
+
+    private void run(Flags flags, AgentConnection agent) throws InterruptedException {
+        int holders = flags.number("n", 1, 1);
+        int retries = flags.number("monitor-retry", 0, 3);
+        Duration timeout = flags.duration(flags.isGiven("timeout") ? "timeout" : "try", "0s");
+        String prefix = KvCommands.key(flags.arguments().getFirst());
+        String keyPrefix = KvCommands.withTrailingSlash(prefix);
+        List<String> args = flags.arguments().subList(1, flags.arguments().size());
+        String line = String.join(" ", args);
+        String name = flags.get("name", "Consul lock for '%s' at '%s'".formatted(line, prefix));
+        boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
+        ProcessBuilder child =
+                child(shell ? ScriptWatchHandler.inShell(line) : args, flags.isOn("pass-stdin"));
+        printVerbose(
+                holders == 1
+                        ? "Setting up lock at path: " + keyPrefix + LOCK
+                        : "Setting up semaphore (limit %d) at prefix: %s"
+                                .formatted(holders, prefix));
+        printVerbose("Attempting lock acquisition");
+        try (var _ = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
+                var session = LockSession.create(agent, name, retries, holders == 1)) {
+            ClusterLock lock =
+                    holders == 1
+                            ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
+                            : new SemaphoreLock(session, keyPrefix, holders);
+            acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
+            int status = withLock(lock, session, child);
+            if (!RENEWAL_OVERDUE_MESSAGE.equals(reason.get())) {
+                lock.release();
+                printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+            }
+            if (status != 0 && flags.isOn("child-exit-code")) {
+                throw new CommandException("", status);
+            }
+        }
+    }
+
+    private static ProcessBuilder child(List<String> command, boolean passStdin) {
+        var builder =
+                HostEnvironment.restore(new ProcessBuilder(command))
+                        .redirectInput(
+                                passStdin ? Redirect.INHERIT : Redirect.from(new File("/dev/null")))
+                        .redirectOutput(Redirect.INHERIT)
+                        .redirectError(Redirect.INHERIT);
+        builder.environment().put("CONSUL_LOCK_HELD", "true");
+        return builder;
+    }
+
+    /**
+     * Acquires the lock. As in Consul, the timeout never cancels the first attempt, so a free lock
+     * is acquired even if the servers respond slowly. That attempt is limited only by the request
+     * timeout of {@link AgentConnection}.
+     *
+     * @throws CommandException if the acquisition fails, times out or is interrupted
+     */
+    static void acquire(ClusterLock lock, Duration timeout) throws InterruptedException {
+        long startNanos = System.nanoTime();
+        var foundLockBusy = new CompletableFuture<Boolean>();
+        var acquisition =
+                new FutureTask<Void>(() -> {
+                    try {
+                        lock.acquire(() -> foundLockBusy.complete(true));
+                        return null;
+                    } finally {
+                        foundLockBusy.complete(false);
+                    }
+                });
+        Thread thread = Thread.startVirtualThread(acquisition);
+        try {
+            if (foundLockBusy.get()) {
+                long elapsedNanos = System.nanoTime() - startNanos;
+                acquisition.get(timeout.toNanos() - elapsedNanos, TimeUnit.NANOSECONDS);
+            } else {
+                acquisition.get();
+            }
+        } catch (ExecutionException e) {
+            cleanUpQuietly(lock);
+            throw new CommandException(
+                    "Lock acquisition failed: "
+                            + (e.getCause() instanceof CommandException cause
+                                    ? cause.text()
+                                    : e.getCause()));
+        } catch (InterruptedException | TimeoutException e) {
+            thread.interrupt();
+            thread.join();
+            cleanUpQuietly(lock);
+            throw new CommandException(
+                    "Shutdown triggered or timeout during lock acquisition\nTo see the "
+                            + "current holder, run: registry session list");
+        }
+    }
+
+    /**
+     * Removes the keys written during a failed acquisition, because they would otherwise outlive
+     * the session.
+     */
+    private static void cleanUpQuietly(ClusterLock lock) {
+        try {
+            lock.release();
+            lock.cleanUp();
+        } catch (CommandException e) {
+            // Ignore the cleanup failure. The caller reports why the acquisition failed.
+        }
+    }
+
+    /**
+     * Runs the child process and terminates it if the lock is lost, the session renewal is overdue,
+     * or this command is interrupted.
+     *
+     * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child
+     *     succeeds or this method terminates it
+     */
+    private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder)
+            throws InterruptedException {
+        printVerbose("Starting handler");
+        Process child;
+        try {
+            child = builder.start();
+        } catch (IOException e) {
+            terminal.printError("Error running handler: " + e.getMessage());
+            return CHILD_FAILED;
+        }
+        List<Thread> watches =
+                List.of(
+                        terminateAfter(lock::awaitLoss, LOCK_LOST_MESSAGE),
+                        terminateAfter(session::awaitRenewalOverdue, RENEWAL_OVERDUE_MESSAGE));
+        try {
+            int status = child.waitFor();
+            printVerbose("Child terminated, releasing lock");
+            if (status == 0) {
+                return 0;
+            }
+            // For a process killed by a signal, the JVM reports 128 plus the signal number.
+            terminal.printError("Error running handler: exit status " + status);
+            return CHILD_FAILED;
+        } catch (InterruptedException e) {
+            String cause = reason.get();
+            if (cause == null) {
+                printVerbose("Shutdown triggered, killing child");
+            } else {
+                terminal.printError(cause);
+            }
+            terminate(child);
+            return 0;
+        } finally {
+            watches.forEach(Thread::interrupt);
+            processTree(child).forEach(ProcessHandle::destroyForcibly);
+        }
+    }
+
+    /** A blocking call that can be interrupted. */
+    private interface Wait {
+        void run() throws InterruptedException;
+    }
+
+    /**
+     * Starts a thread that triggers termination of the child process when {@code wait} returns.
+     * Interrupting the new thread cancels the wait and leaves the child running.
+     */
+    private Thread terminateAfter(Wait wait, String cause) {
+        return Thread.startVirtualThread(() -> {
+            try {
+                wait.run();
+                if (reason.compareAndSet(null, cause)) {
+                    command.interrupt();
+                }
+            } catch (InterruptedException e) {
+                // The child has exited, so monitoring is no longer needed.
+            }
+        });
+    }
+
+    private void terminate(Process child) throws InterruptedException {
+        printVerbose("Terminating child pid " + child.pid());
+        List<ProcessHandle> processes = processTree(child).toList();
+        processes.forEach(ProcessHandle::destroy);
+        if (!child.waitFor(LockSession.KILL_GRACE_PERIOD.toMillis(), TimeUnit.MILLISECONDS)) {
+            printVerbose("Child did not exit after grace period");
+        }
+        processes.forEach(ProcessHandle::destroyForcibly);
+        child.waitFor();
+    }
+
+    /**
+     * Returns the child and its descendants. The descendants are included because killing a shell
+     * does not kill its children.
+     */
+    private static Stream<ProcessHandle> processTree(Process child) {
+        return Stream.concat(child.descendants(), Stream.of(child.toHandle()));
+    }
+
+    private void printVerbose(String line) {
+        if (verbose) {
+            terminal.println(line);
+        }
+    }
+}

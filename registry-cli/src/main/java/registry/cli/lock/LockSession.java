@@ -1,0 +1,220 @@
+package registry.cli.lock;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.common.client.RegistryClient.Response;
+import registry.common.client.UrlQuery;
+
+/**
+ * The session that holds a lock. A background thread renews the session until {@link #close} is
+ * called or the session no longer exists.
+ */
+final class LockSession implements AutoCloseable {
+    /**
+     * The session's TTL, which equals the default lock-delay. If this node fails, the servers may
+     * invalidate the session before its TTL expires. For an exclusive lock, the lock-delay then
+     * keeps other clients from acquiring the lock for another full TTL.
+     */
+    private static final Duration TTL = Duration.ofSeconds(15);
+
+    private static final Duration RENEWAL_INTERVAL = Duration.ofSeconds(3);
+
+    /** The time between SIGTERM and SIGKILL when the child process is terminated. */
+    static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
+
+    /**
+     * How long renewals may keep failing before the child process is terminated. This timeout
+     * leaves the process enough time to exit before the session's TTL expires.
+     */
+    static final Duration RENEWAL_TIMEOUT = TTL.minus(KILL_GRACE_PERIOD).minusSeconds(1);
+
+    /** The wait time of blocking queries. A query returns earlier when the lock changes. */
+    private static final String BLOCKING_WAIT = "15s";
+
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+
+    private final AgentConnection agent;
+    private final String id;
+    private final long retries;
+    private final Thread renewal;
+    private volatile boolean ended;
+
+    /**
+     * The {@link System#nanoTime} at which the last successful renewal was sent. Until the first
+     * renewal succeeds, this is the time at which the request to create the session was sent.
+     */
+    private volatile long lastRenewalNanos;
+
+    LockSession(AgentConnection agent, String id, long retries, long startNanos) {
+        this.lastRenewalNanos = startNanos;
+        this.agent = agent;
+        this.id = id;
+        this.retries = retries;
+        this.renewal = Thread.ofVirtual().name("renew-session").start(this::renew);
+    }
+
+    /**
+     * Creates a session and starts renewing it.
+     *
+     * @param retries how many times in a row a failed read is retried while monitoring a held lock.
+     *     If the last retry also fails, the lock is considered lost.
+     * @param bindToNode whether the servers invalidate the session when its node fails. Pass true
+     *     only for an exclusive lock. A semaphore has no lock-delay, so another client could take
+     *     the slot as soon as the session is invalidated, while the child process is still running.
+     */
+    static LockSession create(
+            AgentConnection agent, String name, long retries, boolean bindToNode) {
+        long startNanos = System.nanoTime();
+        Map<String, Object> session =
+                new TreeMap<>(Map.of("Name", name, "TTL", TTL.toSeconds() + "s"));
+        if (!bindToNode) {
+            session.put("NodeChecks", List.of());
+        }
+        String errorPrefix = "Lock acquisition failed: failed to create session";
+        Response response = agent.putJson(errorPrefix, "/v1/session/create", session);
+        String id = Json.tree(response.body()).path("ID").asText();
+        return new LockSession(agent, id, retries, startNanos);
+    }
+
+    String id() {
+        return id;
+    }
+
+    /** Returns whether the session was closed or the servers reported that it no longer exists. */
+    boolean hasEnded() {
+        return ended;
+    }
+
+    private void renew() {
+        try {
+            while (!ended) {
+                Thread.sleep(RENEWAL_INTERVAL);
+                long startNanos = System.nanoTime();
+                Response response = tryToSend("renew");
+                if (response != null && response.status() == 200) {
+                    lastRenewalNanos = startNanos;
+                }
+                if (response != null && response.status() == 404) {
+                    ended = true;
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /**
+     * Blocks until {@code RENEWAL_TIMEOUT} has passed since the last successful renewal. At that
+     * point the session may soon expire, and another client could acquire the lock.
+     */
+    void awaitRenewalOverdue() throws InterruptedException {
+        while (true) {
+            long remaining = RENEWAL_TIMEOUT.toNanos() - (System.nanoTime() - lastRenewalNanos);
+            if (remaining <= 0) {
+                return;
+            }
+            TimeUnit.NANOSECONDS.sleep(remaining);
+        }
+    }
+
+    /**
+     * Sends a session request. Returns null if the agent does not respond, in which case the
+     * session may still be valid.
+     */
+    private @Nullable Response tryToSend(String verb) {
+        try {
+            String path = "/v1/session/" + verb + "/" + id;
+            return agent.send("", "PUT", path, new UrlQuery(), new byte[0], RENEWAL_INTERVAL);
+        } catch (CommandException e) {
+            return null;
+        }
+    }
+
+    // KV operations used by the lock implementations.
+
+    /** The result of a KV read: the index for the next blocking query, and the entries. */
+    record Pairs(long index, JsonNode list) {}
+
+    Pairs read(String path, boolean recurse, long index) {
+        var urlQuery =
+                new UrlQuery()
+                        .add("consistent", "")
+                        .addIf(recurse, "recurse", "")
+                        .addIf(index != 0, "index", Long.toString(index))
+                        .addIf(index != 0, "wait", BLOCKING_WAIT);
+        Response response = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
+        if (response.status() == 404) {
+            return new Pairs(response.index().orElse(0), Json.mapper().createArrayNode());
+        }
+        agent.requireOk("failed to read lock", response);
+        return new Pairs(response.index().orElse(0), Json.tree(response.body()));
+    }
+
+    /** A query that checks whether the lock is still held. */
+    interface LockProbe {
+        /**
+         * Reads the state of the lock.
+         *
+         * @param index the index to block on, or 0 to read the current state
+         * @return the index for the next query, or a negative value if the lock is lost
+         */
+        long poll(long index);
+    }
+
+    /**
+     * Blocks until the probe reports that the lock is lost. Also returns if the probe keeps failing
+     * after the configured number of retries, because the state of the lock is then unknown.
+     */
+    void awaitLockLoss(LockProbe probe) throws InterruptedException {
+        long index = 0;
+        long remaining = retries;
+        while (index >= 0) {
+            try {
+                index = probe.poll(index);
+                remaining = retries;
+            } catch (CommandException e) {
+                if (Thread.interrupted()) {
+                    throw new InterruptedException();
+                }
+                if (remaining-- <= 0) {
+                    return;
+                }
+                index = 0;
+                Thread.sleep(RETRY_DELAY);
+            }
+        }
+    }
+
+    /** Writes a key. Returns false if the condition of the write was not met. */
+    boolean write(String path, UrlQuery urlQuery, byte[] value) {
+        return agent.call("failed to write lock", "PUT", path, urlQuery, value)
+                .text()
+                .contains("true");
+    }
+
+    boolean delete(String path, UrlQuery urlQuery) {
+        return agent.call("failed to delete lock", "DELETE", path, urlQuery)
+                .text()
+                .contains("true");
+    }
+
+    static boolean hasFlags(JsonNode pair, String flags) {
+        return pair.path("Flags").bigIntegerValue().toString().equals(flags);
+    }
+
+    /** Destroys the session. If the request fails, the session expires after twice its TTL. */
+    @Override
+    public void close() {
+        ended = true;
+        renewal.interrupt();
+        tryToSend("destroy");
+    }
+}

@@ -1,0 +1,157 @@
+package registry.cli.tls;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.KeyStore.PasswordProtection;
+import java.security.KeyStore.PrivateKeyEntry;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
+
+/**
+ * A certificate authority (CA) that issues certificates with P-256 keys by running the JDK's
+ * keytool.
+ *
+ * @param keyEntry the CA's certificate and private key
+ * @param directory the directory for keytool's temporary key store
+ */
+record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
+    /** Creates a self-signed CA. */
+    static CertificateAuthority create(Path directory, Duration validity)
+            throws GeneralSecurityException, IOException, InterruptedException {
+        var number = new BigInteger(127, new SecureRandom());
+        PrivateKeyEntry keyEntry =
+                generate(
+                        directory,
+                        null,
+                        "CN=Registry Agent CA %s, O=Registry, C=US".formatted(number),
+                        validity,
+                        "bc:critical=ca:true",
+                        "ku:critical=keyCertSign,cRLSign");
+        return new CertificateAuthority(keyEntry, directory);
+    }
+
+    /**
+     * Reads a CA from PEM files.
+     *
+     * @throws IOException if a file cannot be read or is invalid. The message is suitable for
+     *     display to the user.
+     */
+    static CertificateAuthority read(Path certificate, Path key, Path directory)
+            throws GeneralSecurityException, IOException {
+        var keyEntry =
+                TlsFiles.loadKeyPair(new TlsFile("-ca", certificate), new TlsFile("-key", key));
+        return new CertificateAuthority(keyEntry, directory);
+    }
+
+    /**
+     * Issues a certificate and its private key.
+     *
+     * @param names the DNS names of the certificate; the first is also the subject's common name
+     * @param addresses the IP addresses of the certificate
+     * @param uses the extended key usages, in keytool's syntax
+     */
+    PrivateKeyEntry issue(
+            List<String> names, List<String> addresses, String uses, Duration validity)
+            throws GeneralSecurityException, IOException, InterruptedException {
+        var alternatives = new ByteArrayOutputStream();
+        for (String name : names) {
+            alternatives.writeBytes(der(0x82, name.getBytes(StandardCharsets.US_ASCII)));
+        }
+        for (String address : addresses) {
+            alternatives.writeBytes(der(0x87, InetAddress.getByName(address).getAddress()));
+        }
+        return generate(
+                directory,
+                keyEntry,
+                "CN=\"%s\"".formatted(names.getFirst()),
+                validity,
+                "bc:critical=ca:false",
+                "ku:critical=digitalSignature,keyEncipherment",
+                "eku=" + uses,
+                // Set subjectAltName by its OID to bypass keytool's validation. Datacenter names
+                // may contain underscores, and keytool rejects underscores in DNS names.
+                "2.5.29.17=" + HexFormat.of().formatHex(der(0x30, alternatives.toByteArray())));
+    }
+
+    private static byte[] der(int tag, byte[] value) {
+        int size = value.length;
+        var encoded = new ByteArrayOutputStream();
+        encoded.write(tag);
+        if (size > 0xff) {
+            encoded.write(0x82);
+            encoded.write(size >> 8);
+        } else if (size > 0x7f) {
+            encoded.write(0x81);
+        }
+        encoded.write(size);
+        encoded.writeBytes(value);
+        return encoded.toByteArray();
+    }
+
+    /** Generates a key pair and a certificate, which is self-signed if {@code signer} is null. */
+    private static PrivateKeyEntry generate(
+            Path directory,
+            @Nullable PrivateKeyEntry signer,
+            String subject,
+            Duration validity,
+            String... extensions)
+            throws GeneralSecurityException, IOException, InterruptedException {
+        String password = UUID.randomUUID().toString();
+        var protection = new PasswordProtection(password.toCharArray());
+        KeyStore store = KeyStore.getInstance("PKCS12");
+        store.load(null, null);
+        // Files.createTempDirectory() makes the directory accessible only to its owner, which
+        // protects the private keys in the key store.
+        Path tempDirectory = Files.createTempDirectory(directory.toAbsolutePath(), ".keytool");
+        Path file = tempDirectory.resolve("store");
+        try {
+            String keytool = System.getProperty("java.home") + "/bin/keytool";
+            var command = new ArrayList<>(List.of(keytool, "-J-XX:TieredStopAtLevel=1"));
+            command.addAll(List.of("-genkeypair", "-alias", "made", "-dname", subject));
+            command.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1"));
+            command.addAll(List.of("-startdate", "-1H"));
+            command.addAll(List.of("-validity", String.valueOf(validity.toDays())));
+            command.addAll(List.of("-keystore", file.toString(), "-storepass:env", "PASSWORD"));
+            for (String extension : extensions) {
+                command.addAll(List.of("-ext", extension));
+            }
+            if (signer != null) {
+                command.addAll(List.of("-signer", "signer"));
+                store.setEntry("signer", signer, protection);
+                try (OutputStream out = Files.newOutputStream(file)) {
+                    store.store(out, protection.getPassword());
+                }
+            }
+            var builder = new ProcessBuilder(command).redirectErrorStream(true);
+            builder.environment().put("PASSWORD", password);
+            Process process = builder.start();
+            byte[] output = process.getInputStream().readAllBytes();
+            if (process.waitFor() != 0) {
+                throw new IOException(new String(output, StandardCharsets.UTF_8).strip());
+            }
+            try (InputStream in = Files.newInputStream(file)) {
+                store.load(in, protection.getPassword());
+            }
+            return (PrivateKeyEntry) store.getEntry("made", protection);
+        } finally {
+            Files.deleteIfExists(file);
+            Files.delete(tempDirectory);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+package registry.cli.watch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import registry.agent.config.WatchDefinition;
+import registry.agent.watch.ScriptWatchHandler;
+import registry.agent.watch.WatchHandler;
+import registry.agent.watch.WatchLoop;
+import registry.api.compat.GoBool;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient;
+
+/**
+ * The {@code registry watch} command, which runs a handler on every change or prints the current
+ * state. The behavior follows Consul 1.9.8.
+ */
+public final class WatchCommand {
+    private WatchCommand() {}
+
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent)
+            throws InterruptedException {
+        if (flags.get("type").isEmpty()) {
+            throw CommandException.usageError("Watch type must be specified");
+        }
+        var watch = new WatchDefinition(flags.get("type"), parameters(flags));
+        Optional<String> validationError = watch.validate();
+        if (validationError.isPresent()) {
+            throw new CommandException(validationError.get());
+        }
+        // Fail if the agent is unreachable at startup. Later failures are retried.
+        agent.getJson("Error querying Consul agent", "/v1/agent/self");
+        try {
+            RegistryClient client = agent.client();
+            new WatchLoop(
+                            watch,
+                            flags.arguments().isEmpty(),
+                            client,
+                            handler(flags, terminal),
+                            (e, retry) -> {
+                                String reason = AgentConnection.reason(e, client.agent());
+                                terminal.printError(
+                                        "Watch errored: type=%s error=\"%s\" retry=%ds"
+                                                .formatted(
+                                                        watch.type(), reason, retry.toSeconds()));
+                            })
+                    .run();
+        } catch (IOException e) {
+            throw new CommandException(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static ObjectNode parameters(Flags flags) {
+        ObjectNode parameters = JsonNodeFactory.instance.objectNode();
+        for (String name :
+                List.of("key", "prefix", "service", "state", "datacenter", "name", "filter")) {
+            if (!flags.get(name).isEmpty()) {
+                parameters.put(name, flags.get(name));
+            }
+        }
+        if (flags.isGiven("tag")) {
+            flags.all("tag").forEach(parameters.putArray("tag")::add);
+        }
+        if (flags.isOn("stale")) {
+            parameters.put("stale", true);
+        }
+        if (flags.isGiven("passingonly")) {
+            Boolean passing = GoBool.parse(flags.get("passingonly"));
+            if (passing == null) {
+                throw new CommandException(
+                        "Failed to parse passingonly: \"%s\", expected true or false"
+                                .formatted(flags.get("passingonly")));
+            }
+            parameters.put("passingonly", passing);
+        }
+        return parameters;
+    }
+
+    private static WatchHandler handler(Flags flags, Terminal terminal) {
+        List<String> child = flags.arguments();
+        if (child.isEmpty()) {
+            return (index, result) -> show(result, terminal);
+        }
+        boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
+        var script =
+                new ScriptWatchHandler(
+                        shell ? ScriptWatchHandler.inShell(String.join(" ", child)) : child, null);
+        return (index, result) -> {
+            try {
+                return script.handle(index, result);
+            } catch (IOException e) {
+                String failed = "Error executing handler: " + e.getMessage();
+                if (!flags.isOn("keep-running")) {
+                    throw new IOException(failed, e);
+                }
+                terminal.printError(failed);
+                return true;
+            }
+        };
+    }
+
+    private static boolean show(JsonNode result, Terminal terminal) {
+        terminal.printJson(result);
+        return false;
+    }
+}

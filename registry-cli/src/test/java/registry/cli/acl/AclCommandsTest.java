@@ -1,0 +1,197 @@
+package registry.cli.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import registry.cli.CommandLine;
+
+class AclCommandsTest {
+    private static final String ID = "166423ba-beff-2100-7671-580838a3ad2e";
+    private static final String TOKEN =
+            """
+            {"AccessorID":"166423ba-beff-2100-7671-580838a3ad2e","SecretID":"a65054d4","Description":"t",
+            "Policies":[{"ID":"5c2ae66b","Name":"kvp"}],"ServiceIdentities":[{"ServiceName":"web"}],
+            "NodeIdentities":[{"NodeName":"n1","Datacenter":"dc1"}],"Local":false,
+            "CreateTime":"2026-11-22T12:01:26.83868816Z","Hash":"AP8=","CreateIndex":16,"ModifyIndex":17}
+            """;
+
+    @AutoClose private CommandLine line;
+
+    @BeforeEach
+    void start() throws IOException {
+        line = new CommandLine();
+    }
+
+    @Test
+    void createsTokenFromFlagsAndPrintsConsulFormat() {
+        line.on("PUT /v1/acl/token", 200, TOKEN);
+
+        var result =
+                line.run(
+                        "acl",
+                        "token",
+                        "create",
+                        "-description=t",
+                        "-policy-name=kvp",
+                        "-service-identity=web:dc1,dc2",
+                        "-node-identity=n1:dc1",
+                        "-expires-ttl=1h");
+
+        assertThat(result.out())
+                .isEqualTo(
+                        """
+                        AccessorID:       166423ba-beff-2100-7671-580838a3ad2e
+                        SecretID:         a65054d4
+                        Description:      t
+                        Local:            false
+                        Create Time:      2026-11-22 12:01:26 +0000 UTC
+                        Policies:
+                           5c2ae66b - kvp
+                        Service Identities:
+                           web (Datacenters: all)
+                        Node Identities:
+                           n1 (Datacenter: dc1)
+                        """);
+        assertThat(line.requests())
+                .containsExactly(
+                        "PUT /v1/acl/token {\"Description\":\"t\",\"Policies\":[{\"Name\":\"kvp\"}],"
+                                + "\"ServiceIdentities\":[{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\",\"dc2\"]}],"
+                                + "\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],"
+                                + "\"AccessorID\":\"\",\"SecretID\":\"\",\"Local\":false,\"ExpirationTTL\":\"1h\"}");
+    }
+
+    @Test
+    void rejectsTokenWithoutGrants() {
+        assertThat(line.run("acl", "token", "create", "-description=t").err())
+                .startsWith("Cannot create a token without specifying -policy-name");
+        assertThat(line.requests()).isEmpty();
+    }
+
+    @Test
+    void resolvesUniqueIdPrefix() {
+        line.on("GET /v1/acl/tokens", 200, "[" + TOKEN + ",{\"AccessorID\":\"16ff\"}]")
+                .on("DELETE /v1/acl/token/" + ID, 200, "true");
+
+        assertThat(line.run("acl", "token", "delete", "-id=166").out())
+                .isEqualTo("Token \"" + ID + "\" deleted successfully\n");
+        assertThat(line.run("acl", "token", "delete", "-id=16").err())
+                .isEqualTo("Error deleting token: more than one token \"16\"\n");
+        assertThat(line.run("acl", "token", "delete", "-id=3").err())
+                .isEqualTo("Error deleting token: no token \"3\"\n");
+    }
+
+    @Test
+    void tokenUpdateReplacesOnlySpecifiedFields() {
+        String path = "/v1/acl/token/" + ID;
+        String merged =
+                "PUT %s {\"Policies\":[{\"Name\":\"b\"},{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\"}],\"ServiceIdentities\":[{\"ServiceName\":\"web\"}],\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],\"Description\":\"t\",\"Local\":false}"
+                        .formatted(path);
+        line.on("GET " + path, 200, TOKEN).on("PUT " + path, 200, TOKEN);
+
+        line.run("acl", "token", "update", "-id=" + ID, "-policy-name=b");
+        line.run("acl", "token", "update", "-id=" + ID, "-policy-name=b", "-merge-policies");
+        line.run("acl", "token", "update", "-accessor-id=" + ID, "-append-policy-name=b");
+        line.run("acl", "token", "update", "-id=" + ID, "-description=d");
+
+        assertThat(line.requests())
+                .filteredOn(request -> request.startsWith("PUT"))
+                .containsExactly(
+                        "PUT %s {\"Policies\":[{\"Name\":\"b\"}],\"ServiceIdentities\":[{\"ServiceName\":\"web\"}],\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],\"Description\":\"t\",\"Local\":false}"
+                                .formatted(path),
+                        merged,
+                        merged,
+                        "PUT %s {\"Description\":\"d\",\"Policies\":[{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\"}],\"ServiceIdentities\":[{\"ServiceName\":\"web\"}],\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],\"Local\":false}"
+                                .formatted(path));
+    }
+
+    @Test
+    void printsPoliciesInConsulFormat() {
+        String policy =
+                "{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\",\"Description\":\"d\",\"Rules\":\"acl = \\\"read\\\"\",\"Hash\":\"AP8=\",\"CreateIndex\":1,\"ModifyIndex\":2}";
+        line.on("PUT /v1/acl/policy", 200, policy)
+                .on(
+                        "GET /v1/acl/policies",
+                        200,
+                        "[{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\",\"Description\":\"d\",\"Datacenters\":null}]");
+
+        assertThat(
+                        line.run(
+                                        "acl",
+                                        "policy",
+                                        "create",
+                                        "-name=kvp",
+                                        "-rules=acl = \"read\"",
+                                        "-meta")
+                                .out())
+                .isEqualTo(
+                        "ID:           5c2ae66b\nName:         kvp\nDescription:  d\nDatacenters:  \n"
+                                + "Hash:         00ff\nCreate Index: 1\nModify Index: 2\nRules:\nacl = \"read\"\n");
+        assertThat(line.run("acl", "policy", "list").out())
+                .isEqualTo(
+                        "kvp:\n   ID:           5c2ae66b\n   Description:  d\n   Datacenters:  \n");
+    }
+
+    @Test
+    void bootstrapWaitsForLeader() throws InterruptedException {
+        line.on("PUT /v1/acl/bootstrap", 500, "No cluster leader");
+        var result = new CommandLine.Result[1];
+        Thread command = Thread.ofVirtual().start(() -> result[0] = line.run("acl", "bootstrap"));
+        while (line.requests().size() < 2) {
+            Thread.onSpinWait();
+        }
+        line.on("PUT /v1/acl/bootstrap", 200, TOKEN);
+        command.join();
+
+        assertThat(result[0].out()).contains("SecretID:         a65054d4");
+        assertThat(result[0].err())
+                .contains("Waiting for the servers", "registry acl token create");
+    }
+
+    @Test
+    void checkPrintsDecidingRule() {
+        line.on(
+                "GET /v1/acl/token/self?expanded=",
+                200,
+                """
+                {"AccessorID":"a","AgentACLDefaultPolicy":"deny","ExpandedPolicies":[
+                {"Name":"one","Rules":"service_prefix \\"\\" { policy = \\"read\\" }"},
+                {"Name":"two","Rules":"service \\"web\\" { policy = \\"write\\" }"}]}
+                """);
+
+        var allowed = line.run("acl", "check", "service:write", "web");
+        assertThat(allowed.out())
+                .isEqualTo(
+                        "'service:write' on \"web\": yes, by policy \"two\": service \"web\" { policy = \"write\" }\n");
+        var denied = line.run("acl", "check", "key:read", "x");
+        assertThat(denied.code()).isEqualTo(2);
+        assertThat(denied.err()).isEqualTo("'key:read' on \"x\": no, by the default policy\n");
+    }
+
+    @Test
+    void listsDenialsWithMissingRule() {
+        line.on(
+                "GET /v1/acl/denials",
+                200,
+                """
+                [{"AccessorID":"00000000-0000-0000-0000-000000000002","Permission":"key:write","Name":"x",
+                "Rule":"key \\"x\\" { policy = \\"write\\" }","Count":214,"SecondsAgo":7}]
+                """);
+        assertThat(line.run("acl", "denials").out())
+                .isEqualTo(
+                        """
+                        Count  Last    AccessorID  Rule
+                        214    7s ago  anonymous   key "x" { policy = "write" }
+                        """);
+    }
+
+    @Test
+    void setsAgentToken() {
+        line.on("PUT /v1/agent/token/agent", 200, "");
+        assertThat(line.run("acl", "set-agent-token", "agent", "s").out())
+                .isEqualTo("ACL token \"agent\" set successfully\n");
+        assertThat(line.requests()).containsExactly("PUT /v1/agent/token/agent {\"Token\":\"s\"}");
+    }
+}
