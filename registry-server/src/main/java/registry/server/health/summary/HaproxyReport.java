@@ -39,7 +39,7 @@ record HaproxyReport(
         @Nullable Instant problemSince,
         boolean serving,
         Map<String, Instant> expiringCertificates,
-        List<Backend> services) {
+        List<HaproxyBackend> services) {
     /**
      * The maximum time for which a registry-haproxy process that has stopped reporting is listed as
      * a problem, measured from its last report.
@@ -64,18 +64,6 @@ record HaproxyReport(
                     .propertyNamingStrategy(PropertyNamingStrategies.LOWER_CAMEL_CASE)
                     .build();
 
-    record Backend(
-            String service,
-            String datacenter,
-            String backup,
-            int up,
-            boolean stale,
-            int failedPercent,
-            List<String> failingServers,
-            List<Difference> differences) {}
-
-    record Difference(String server, String state, String reason) {}
-
     /** Parses a KV entry. Returns an empty stream if the value is not a report. */
     static Stream<HaproxyReport> of(KvPair pair) {
         try {
@@ -92,7 +80,7 @@ record HaproxyReport(
     }
 
     /** Returns the backends whose instances are in this datacenter. */
-    Stream<Backend> localBackends() {
+    Stream<HaproxyBackend> localBackends() {
         return services.stream().filter(backend -> backend.datacenter().isEmpty());
     }
 
@@ -139,8 +127,8 @@ record HaproxyReport(
     }
 
     private Optional<Finding> backendProblem(
-            State state, Fault type, List<Backend> backends, List<String> details) {
-        List<String> affected = backends.stream().map(Backend::service).distinct().toList();
+            State state, Fault type, List<HaproxyBackend> backends, List<String> details) {
+        List<String> affected = backends.stream().map(HaproxyBackend::service).distinct().toList();
         return problemOf(state, type, details, null).map(found -> found.withServices(affected));
     }
 
@@ -152,10 +140,10 @@ record HaproxyReport(
      */
     Optional<Finding> findProblem(Map<String, Finding> serviceHealth, Instant now) {
         State unavailableState = State.DEGRADED;
-        List<Backend> unavailable = new ArrayList<>();
+        List<HaproxyBackend> unavailable = new ArrayList<>();
         List<String> unavailableDetails = new ArrayList<>();
-        List<Backend> differing = new ArrayList<>();
-        for (Backend backend : services) {
+        List<HaproxyBackend> differing = new ArrayList<>();
+        for (HaproxyBackend backend : services) {
             boolean isLocal = backend.datacenter().isEmpty();
             Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
             if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
@@ -168,7 +156,7 @@ record HaproxyReport(
                 unavailableDetails.add(
                         HealthMessages.unavailableBackend(backend, service != null || !isLocal));
                 if (service != null
-                        || backend.failedPercent() >= HealthEvaluator.DOWN_FAILURE_PERCENT) {
+                        || backend.failedPercent() >= HaproxyBackend.DOWN_FAILURE_PERCENT) {
                     unavailableState = State.DOWN;
                 }
             } else if (backend.stale() || !backend.differences().isEmpty()) {

@@ -20,8 +20,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -36,7 +34,7 @@ import registry.api.HealthSummary.Subject;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.HealthHistoryTable;
 import registry.server.catalog.Instance;
-import registry.server.health.summary.HaproxyReport.Backend;
+import registry.server.health.summary.Servers.Absent;
 import registry.server.kv.KvTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -67,52 +65,10 @@ final class HealthEvaluator {
     private static final Duration FLAP_WINDOW = Duration.ofMinutes(1);
 
     /**
-     * A service is down if any HAProxy reports that at least this percentage of its requests to the
-     * service fail.
-     */
-    static final int DOWN_FAILURE_PERCENT = 90;
-
-    /**
      * The name of the service under which the servers are registered. This service is evaluated
      * only if the request names it, because {@link Servers} already covers the servers' health.
      */
     private static final String CONSUL_SERVICE = "consul";
-
-    /** The reason why a voter is unavailable. */
-    enum Absence {
-        /** Gossip does not list the server as alive. */
-        UNREACHABLE,
-        /** A member with the server's name is alive, but it has a different ID. */
-        DATA_LOST,
-        /** The server is alive, but the leader has no connection to its server port. */
-        DISCONNECTED,
-        /** The server is alive and connected, but Autopilot reports it as unhealthy. */
-        UNHEALTHY
-    }
-
-    /**
-     * An unavailable voter.
-     *
-     * @param since when it became unavailable; {@link Instant#EPOCH} or earlier if unknown
-     */
-    record Absent(Absence reason, Instant since) {}
-
-    /**
-     * The Raft voters as seen by this server.
-     *
-     * @param hasLeader whether this server is the leader or is connected to it
-     * @param voters the number of voters; 0 before the cluster is bootstrapped
-     * @param unavailable the unavailable voters by name
-     * @param disconnected the addresses of live voters to which this server has no connection
-     */
-    record Servers(
-            boolean hasLeader,
-            int voters,
-            SortedMap<String, Absent> unavailable,
-            SortedSet<String> disconnected) {}
-
-    /** The failure rate of an HAProxy backend, and the backend servers whose requests fail. */
-    record Failing(String haproxyNode, int percent, List<String> servers) {}
 
     private final State state;
     private final Servers servers;
@@ -130,7 +86,7 @@ final class HealthEvaluator {
     private final List<HaproxyReport> haproxyReports;
 
     /** The backend with the highest failure rate for each service, by service name. */
-    private final Map<String, Failing> failingRequests = new HashMap<>();
+    private final Map<String, FailingRequests> failingRequests = new HashMap<>();
 
     private final Map<String, Finding> services = new TreeMap<>();
 
@@ -181,7 +137,7 @@ final class HealthEvaluator {
                     .forEach(backend ->
                             failingRequests.merge(
                                     backend.service(),
-                                    new Failing(
+                                    new FailingRequests(
                                             each.node(),
                                             backend.failedPercent(),
                                             backend.failingServers()),
@@ -283,30 +239,6 @@ final class HealthEvaluator {
                 health, Subject.SERVERS, "", message, since, 0, 0, false, causes, List.of());
     }
 
-    /**
-     * The effect of a check on the instances that it applies to. The constants are declared in
-     * increasing order of precedence. {@code UNREACHABLE} is last, because all other check results
-     * are irrelevant when the node is unreachable.
-     */
-    enum CheckSeverity {
-        NONE,
-        WARNING,
-        FLAPPING,
-        /** Flapping and currently critical. */
-        FLAPPING_CRITICAL,
-        CRITICAL,
-        MAINTENANCE,
-        UNREACHABLE;
-
-        boolean isFlapping() {
-            return this == FLAPPING || this == FLAPPING_CRITICAL;
-        }
-
-        boolean isWorseThan(CheckSeverity other) {
-            return compareTo(other) > 0;
-        }
-    }
-
     private CheckSeverity condition(HealthCheck check) {
         boolean critical = check.status().equals(HealthCheck.CRITICAL);
         if (critical && check.checkId().equals(HealthCheck.SERF_HEALTH)) {
@@ -369,9 +301,9 @@ final class HealthEvaluator {
         if (!backups.isEmpty()) {
             health = DEGRADED;
         }
-        Failing failed = health == DOWN ? null : failingRequests.get(name);
+        FailingRequests failed = health == DOWN ? null : failingRequests.get(name);
         if (failed != null) {
-            health = failed.percent() < DOWN_FAILURE_PERCENT ? DEGRADED : DOWN;
+            health = failed.percent() < HaproxyBackend.DOWN_FAILURE_PERCENT ? DEGRADED : DOWN;
         }
         String message =
                 failed == null
@@ -485,7 +417,7 @@ final class HealthEvaluator {
                         .filter(HaproxyReport::reporting)
                         .flatMap(HaproxyReport::localBackends)
                         .filter(each -> each.service().equals(service))
-                        .map(Backend::backup)
+                        .map(HaproxyBackend::backup)
                         .collect(Collectors.toCollection(TreeSet::new));
         return backups.contains("") ? Set.of() : backups;
     }

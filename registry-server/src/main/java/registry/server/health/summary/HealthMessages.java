@@ -17,10 +17,7 @@ import registry.api.HealthSummary.Cause;
 import registry.api.HealthSummary.Finding;
 import registry.api.HealthSummary.State;
 import registry.common.client.UrlQuery;
-import registry.server.health.summary.HaproxyReport.Backend;
-import registry.server.health.summary.HealthEvaluator.Absence;
-import registry.server.health.summary.HealthEvaluator.CheckSeverity;
-import registry.server.health.summary.HealthEvaluator.Servers;
+import registry.server.health.summary.Servers.Absence;
 
 /** The messages of the health summary, which the web UI, the CLI and the log all show. */
 final class HealthMessages {
@@ -126,7 +123,7 @@ final class HealthMessages {
     }
 
     /** Describes a service whose requests fail in HAProxy, even if its checks are passing. */
-    static String failingRequests(String name, State state, HealthEvaluator.Failing failing) {
+    static String failingRequests(String name, State state, FailingRequests failing) {
         String share = failing.percent() == 100 ? "all" : "about " + failing.percent() + "% of";
         String servers =
                 failing.servers().isEmpty()
@@ -312,7 +309,7 @@ final class HealthMessages {
     }
 
     /** Returns a backend's name for messages, such as "web" or "web in dc2". */
-    static String backendName(Backend backend) {
+    static String backendName(HaproxyBackend backend) {
         String datacenter = backend.datacenter();
         return backend.service() + (datacenter.isEmpty() ? "" : " in " + datacenter);
     }
@@ -321,7 +318,7 @@ final class HealthMessages {
      * Returns the service name of a backend that has no available instance, followed by the reason
      * if it is known. For example: "web (n1/web is down: can't connect)".
      */
-    static String unavailableBackend(Backend backend, boolean isRegistered) {
+    static String unavailableBackend(HaproxyBackend backend, boolean isRegistered) {
         if (!isRegistered) {
             return backendName(backend) + " (the service is not registered)";
         }

@@ -22,8 +22,8 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.health.summary.HealthEvaluator.Absence;
-import registry.server.health.summary.HealthEvaluator.Absent;
+import registry.server.health.summary.Servers.Absence;
+import registry.server.health.summary.Servers.Absent;
 import registry.server.state.State;
 
 /** Tests the states and messages of the health summary. */
@@ -162,7 +162,7 @@ class HealthEvaluatorTest {
         for (int i = 0; i < failed; i++) {
             unavailable.put("s" + i, new Absent(Absence.UNREACHABLE, Instant.EPOCH));
         }
-        var servers = new HealthEvaluator.Servers(true, voters, unavailable, new TreeSet<>());
+        var servers = new Servers(true, voters, unavailable, new TreeSet<>());
 
         HealthSummary summary =
                 new HealthEvaluator(State.empty(), servers, Set.of(), Instant.now(), "")
@@ -493,7 +493,7 @@ class HealthEvaluatorTest {
                         new Absent(Absence.valueOf(nameAndReason[1]), Instant.EPOCH));
             }
         }
-        var servers = new HealthEvaluator.Servers(leader, count, absent, disconnected);
+        var servers = new Servers(leader, count, absent, disconnected);
         HealthSummary summary =
                 new HealthEvaluator(State.empty(), servers, Set.of(), Instant.now(), "")
                         .evaluate(List.of());

@@ -1,0 +1,38 @@
+package registry.server.health.summary;
+
+import java.time.Instant;
+import java.util.SortedMap;
+import java.util.SortedSet;
+
+/**
+ * The Raft voters as seen by this server.
+ *
+ * @param hasLeader whether this server is the leader or is connected to it
+ * @param voters the number of voters; 0 before the cluster is bootstrapped
+ * @param unavailable the unavailable voters by name
+ * @param disconnected the addresses of live voters to which this server has no connection
+ */
+record Servers(
+        boolean hasLeader,
+        int voters,
+        SortedMap<String, Absent> unavailable,
+        SortedSet<String> disconnected) {
+    /** The reason why a voter is unavailable. */
+    enum Absence {
+        /** Gossip does not list the server as alive. */
+        UNREACHABLE,
+        /** A member with the server's name is alive, but it has a different ID. */
+        DATA_LOST,
+        /** The server is alive, but the leader has no connection to its server port. */
+        DISCONNECTED,
+        /** The server is alive and connected, but Autopilot reports it as unhealthy. */
+        UNHEALTHY
+    }
+
+    /**
+     * An unavailable voter.
+     *
+     * @param since when it became unavailable; {@link Instant#EPOCH} or earlier if unknown
+     */
+    record Absent(Absence reason, Instant since) {}
+}
