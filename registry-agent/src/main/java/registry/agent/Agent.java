@@ -351,10 +351,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
     }
 
-    /**
-     * Logs the reason for a reload and reloads the configuration. Signals and file changes have no
-     * caller that could receive an error, so a failed reload is logged instead.
-     */
+    /** Reloads after a signal or a file change, which has no caller to receive an error. */
     private void reloadAndLog(String reason) {
         log.info(reason);
         try {

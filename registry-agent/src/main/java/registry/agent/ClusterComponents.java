@@ -15,7 +15,7 @@ import registry.agent.metrics.MeteredServerClient;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.RaftMetrics;
 import registry.agent.rpc.ClusterBinding;
-import registry.agent.rpc.FailoverServerClient;
+import registry.agent.rpc.DatacenterFailoverClient;
 import registry.agent.rpc.RpcClient;
 import registry.agent.rpc.WanAddressTranslator;
 import registry.agent.rpc.WanDirectory;
@@ -218,7 +218,7 @@ final class ClusterComponents {
      */
     ServerClient servers(Metrics metrics) {
         var metered = new MeteredServerClient(router, metrics, server == null);
-        return new FailoverServerClient(
+        return new DatacenterFailoverClient(
                 config.wan().translateAddrs() ? new WanAddressTranslator(metered) : metered);
     }
 

@@ -53,10 +53,7 @@ public final class RetryState {
     private final int maxServerLeaderWaitMillis;
     private final long leaderWaitTimeoutNanos;
 
-    /**
-     * The {@link System#nanoTime} until which a slow attempt that fails restarts the leader wait
-     * timeout. After this time, slow attempts no longer restart the timeout.
-     */
+    /** The time after which slow attempts no longer extend the deadline. */
     private final long resetCutoffNanos;
 
     private long retryDeadlineNanos;
@@ -71,8 +68,7 @@ public final class RetryState {
      * @param maxServerLeaderWaitMillis how long a server may itself wait for a leader during one
      *     attempt; must not be negative
      * @param maxProcessingTime how long a server may need to respond, such as the wait time of a
-     *     blocking query. Once this time and a grace period have passed, a slow attempt no longer
-     *     extends the retry deadline.
+     *     blocking query. The cutoff for slow attempts is this time plus a grace period.
      */
     public RetryState(
             @Nullable RequestId requestId,
@@ -134,8 +130,6 @@ public final class RetryState {
                                         + TimeUnit.MILLISECONDS.toNanos(maxServerLeaderWaitMillis)
                         && nowNanos - resetCutoffNanos < 0;
         if (shouldResetDeadline) {
-            // The attempt took longer than a server waits for a leader, so the server probably had
-            // a leader for part of that time. Restart the request's leader wait timeout.
             retryDeadlineNanos = nowNanos + leaderWaitTimeoutNanos;
         }
         if (error.kind() == Kind.UNKNOWN && requestId != null) {

@@ -50,7 +50,6 @@ public final class RpcCodec {
 
     private RpcCodec() {}
 
-    /** An exception indicating that a frame body is not valid for its frame type. */
     public static final class MalformedFrameException extends Exception {
         private static final long serialVersionUID = 1L;
 

@@ -15,7 +15,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.rpc.AgentCache;
-import registry.agent.rpc.FailoverServerClient;
+import registry.agent.rpc.DatacenterFailoverClient;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
@@ -109,7 +109,7 @@ final class DnsCatalogCache {
 
     /** Returns whether the name is a known remote datacenter or the failover name {@code any}. */
     boolean isDatacenter(String name) {
-        return FailoverServerClient.isKnown(serverClient, name);
+        return DatacenterFailoverClient.isKnown(serverClient, name);
     }
 
     /**

@@ -19,8 +19,6 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     private final @Nullable Series calls;
 
     /**
-     * Creates the decorator.
-     *
      * @param remote true on a client agent. Only client agents report the {@code client.rpc} and
      *     {@code client.rpc.failed} metrics.
      */

@@ -50,8 +50,6 @@ public final class HeapTrimmer {
     private int checksWithoutGrowth;
 
     /**
-     * Creates a trimmer.
-     *
      * @param heap the supplier of the current heap size in bytes
      * @param collection the action that runs a full collection and shrinks the heap
      */

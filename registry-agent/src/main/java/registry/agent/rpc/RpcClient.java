@@ -70,7 +70,6 @@ public class RpcClient extends RetryingServerClient {
 
     private static final long MAX_RECONNECT_DELAY_MILLIS = 1_000;
 
-    /** The maximum backoff between probes of an unresponsive server. */
     private static final long MAX_PROBE_BACKOFF_MILLIS = 8_000;
 
     /**

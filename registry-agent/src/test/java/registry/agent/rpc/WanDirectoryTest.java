@@ -273,12 +273,12 @@ class WanDirectoryTest {
         WanDirectory datacenters = directoryOf(offline);
         RpcClient client = clientOf(new Site("dc1", 0, datacenters));
         ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, "web");
-        assertThatThrownBy(() -> new FailoverServerClient(client).in("any").call(web))
+        assertThatThrownBy(() -> new DatacenterFailoverClient(client).in("any").call(web))
                 .hasMessageContaining("have not responded yet");
 
         new Site("dc2", offline.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.discoveryError() == null);
-        assertThat(new FailoverServerClient(client).in("any").call(web).found()).isTrue();
+        assertThat(new DatacenterFailoverClient(client).in("any").call(web).found()).isTrue();
     }
 
     /**

@@ -4,7 +4,6 @@ import registry.api.KvWrite;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
-/** A command that changes the KV store. */
 public sealed interface KvOp<R> extends Op<R> {
     /**
      * A command that performs one write and returns whether it succeeded. An unconditional delete

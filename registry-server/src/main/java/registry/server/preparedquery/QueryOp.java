@@ -8,7 +8,7 @@ import registry.server.state.Op;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** A command that changes prepared queries and returns the query's ID. */
+/** A command that changes a prepared query and returns its ID. */
 public sealed interface QueryOp extends Op<String> {
     /**
      * A command that adds a query. It is idempotent: if a query with the same ID already exists,

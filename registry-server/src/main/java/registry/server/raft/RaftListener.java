@@ -5,10 +5,7 @@ package registry.server.raft;
  * JRaft's threads and must not block.
  */
 public interface RaftListener {
-    /**
-     * Reports that a command proposed on this server has been committed. {@code nanos} is the time
-     * from the proposal to the commit, in nanoseconds.
-     */
+    /** Reports how long a command that this server proposed took to commit. */
     default void committed(long nanos) {}
 
     /**

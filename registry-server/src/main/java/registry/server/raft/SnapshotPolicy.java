@@ -31,8 +31,6 @@ final class SnapshotPolicy {
     private long appliedBytesAtLastCheck;
 
     /**
-     * Creates a policy.
-     *
      * @param snapshotBytes the value of {@code raft_snapshot_bytes}
      * @param request called when a snapshot is due, and not again until {@link
      *     #onSnapshotFinished}; must not block

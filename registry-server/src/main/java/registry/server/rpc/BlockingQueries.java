@@ -38,7 +38,8 @@ import registry.server.state.StateWatches;
  *       index exceeds the client's. A commit that touches a watched path wakes the thread, which
  *       then repeats this step.
  *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. If this
- *       server can no longer serve the request, the read fails with {@code NO_LEADER}.
+ *       server can no longer serve the request, the read fails with {@code NO_LEADER}. The wait
+ *       time already includes the jitter that the agent adds in {@code ReadOptions}.
  *   <li>The response is built from the current state, filtered by ACLs. If the plan allows caching,
  *       {@link ResponseCache} shares the response among identical requests with the same ACL rules.
  *       This avoids serializing it separately for each of the thousands of queries that one change
@@ -192,10 +193,7 @@ public final class BlockingQueries implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns whether the response is expected to be small. This is the case if the request has no
-     * filter and the last response cached for it was small, even if that response is out of date.
-     */
+    /** Predicts the size of a response from the last cached one, even if that is out of date. */
     private boolean wasSmall(ServerRequest request, Authorizer caller) {
         return !hasFilter(request) && cache.isSmall(request, caller.rules());
     }

@@ -41,8 +41,6 @@ public final class SessionTimers {
     private final Map<String, Timer> timers = new ConcurrentHashMap<>();
 
     /**
-     * Creates the timers.
-     *
      * @param time supplies the leader's current {@link registry.server.state.State#time}
      */
     public SessionTimers(StateStore store, LongSupplier time) {

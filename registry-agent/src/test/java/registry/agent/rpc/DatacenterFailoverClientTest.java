@@ -16,7 +16,7 @@ import registry.rpc.ServerRequest;
 import registry.server.health.HealthEndpoint;
 import registry.server.kv.KvEndpoint;
 
-class FailoverServerClientTest {
+class DatacenterFailoverClientTest {
     private static final String NONE = "[]";
     private static final ServerRequest PASSING =
             ServerRequest.of(HealthEndpoint.SERVICE, "web", Map.of("passing", List.of("")));
@@ -26,10 +26,10 @@ class FailoverServerClientTest {
     private final Site far = new Site();
     private final ServerClient any;
 
-    FailoverServerClientTest() {
+    DatacenterFailoverClientTest() {
         local.others.put("near", near);
         local.others.put("far", far);
-        any = new FailoverServerClient(local).in("any");
+        any = new DatacenterFailoverClient(local).in("any");
     }
 
     private ApiResponse read(ServerRequest request) throws InterruptedException {

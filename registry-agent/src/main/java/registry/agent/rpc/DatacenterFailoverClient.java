@@ -24,7 +24,8 @@ import registry.server.health.HealthEndpoint;
  * <p>The low six bits of the returned index identify the datacenter, so that a failover always
  * changes the index.
  */
-public record FailoverServerClient(ServerClient serverClient) implements ServerClient.Forwarding {
+public record DatacenterFailoverClient(ServerClient serverClient)
+        implements ServerClient.Forwarding {
     private static final String ANY_DATACENTER = "any";
     private static final int DATACENTER_BITS = 6;
     private static final int DATACENTER_MASK = (1 << DATACENTER_BITS) - 1;
