@@ -77,6 +77,8 @@ final class Dispatcher {
     private @Nullable ApiResponse invoke(Routed routed, Call call) {
         long startNanos = System.nanoTime();
         ApiRequest request = routed.request();
+        // Log the route's path. The request's path can be very long and can contain a token.
+        Route route = routed.route();
         ApiResponse response;
         try {
             authorize(routed);
@@ -91,36 +93,34 @@ final class Dispatcher {
             Thread.currentThread().interrupt();
             response = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {
-            LOG.warn("request failed: path={} error={}", request.path(), e.toString());
+            LOG.warn("request failed: path={} error={}", route.path(), e.toString());
             response = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
             // Also catch Error, such as a failure to create a thread. Otherwise the client would
             // never get a response.
-            Route route = routed.route();
             LOG.error("request failed: method={} path={}", route.method(), route.path(), e);
             response = ApiResponse.text(500, "Internal error, see the agent's log");
         }
         if (response.status() == 403
                 && Arrays.equals(response.body(), UNKNOWN_TOKEN)
                 && !request.sentToken().isEmpty()) {
-            logUnknownToken(request);
+            logUnknownToken(route, request.client());
         }
-        Series latency = latencyByRoute.get(routed.route());
+        Series latency = latencyByRoute.get(route);
         if (latency != null) {
             latency.measureSince(startNanos);
         }
         return response;
     }
 
-    private void logUnknownToken(ApiRequest request) {
+    private void logUnknownToken(Route route, @Nullable InetAddress client) {
         long count = unknownTokens.incrementAndGet();
         if (unknownTokenLog.allows("")) {
-            InetAddress client = request.client();
             LOG.warn(
                     "rejected request with an unknown ACL token: address={} path={} "
                             + "unknown_token_requests_since_start={}",
                     client == null ? "" : client.getHostAddress(),
-                    request.path(),
+                    route.path(),
                     count);
         }
     }

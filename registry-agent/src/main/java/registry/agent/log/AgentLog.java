@@ -293,7 +293,19 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                 + ": "
                 + escapeControlCharacters(event.getFormattedMessage())
                 + "\n"
-                + (thrown == null ? "" : ThrowableProxyUtil.asString(thrown));
+                + (thrown == null ? "" : stackTrace(thrown));
+    }
+
+    /** Indents every line, so that the message of an exception cannot forge a log line. */
+    private static String stackTrace(IThrowableProxy thrown) {
+        var trace = new StringBuilder();
+        for (String line : ThrowableProxyUtil.asString(thrown).split("\n", 0)) {
+            for (String part : line.split("\t", -1)) {
+                trace.append('\t').append(escapeControlCharacters(part));
+            }
+            trace.append('\n');
+        }
+        return trace.toString();
     }
 
     /**

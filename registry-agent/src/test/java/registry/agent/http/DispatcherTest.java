@@ -7,12 +7,14 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.log.AgentLog;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.net.PercentEncoding;
@@ -228,6 +230,18 @@ class DispatcherTest {
         assertThat(write.text()).isEqualTo("No cluster leader");
         api.servers.failure = new ApiException(ApiException.Kind.OVERLOADED, "busy");
         assertThat(api.send("PUT", "/v1/kv/x", new byte[] {1}).status()).isEqualTo(503);
+    }
+
+    @Test
+    void warnsAboutUnknownTokenWithoutLoggingRequestPath() throws IOException {
+        api.servers.failure = new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+        List<String> lines = new CopyOnWriteArrayList<>();
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            assertThat(api.send("GET", "/v1/kv/hunter2?token=unknown").status()).isEqualTo(403);
+        }
+        assertThat(lines)
+                .anyMatch(line -> line.contains("unknown ACL token") && line.contains("/v1/kv/"))
+                .noneMatch(line -> line.contains("hunter2"));
     }
 
     private static byte[] json(String text) {

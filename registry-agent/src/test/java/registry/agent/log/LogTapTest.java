@@ -47,6 +47,20 @@ class LogTapTest {
         assertThat(lines.getLast()).contains("[WARN]", "also heard");
     }
 
+    @Test
+    void exceptionMessageCannotForgeLogLine() throws Exception {
+        String hostile = "x\n2026-11-25T00:00:00.000Z [INFO]  agent: forged\r\u001b[2J";
+        var thrown = new IllegalStateException(hostile, new IllegalArgumentException(hostile));
+        thrown.addSuppressed(new IllegalStateException(hostile));
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            AGENT.warn("failed", thrown);
+        }
+        assertThat(lines.getFirst())
+                .contains("\tat registry.", "Caused by: ", "forged\\r\\u001b[2J")
+                .doesNotContain("\r", "\u001b");
+        assertThat(lines.getFirst().lines().skip(1)).allMatch(line -> line.startsWith("\t"));
+    }
+
     /**
      * Streaming a line makes Jetty log at debug level. If a tap received that output, each line
      * would produce another in an endless loop.
