@@ -55,12 +55,15 @@ public final class NodeTokenBinder {
     }
 
     /**
-     * Returns whether the catalog has a node with the member's name and ID. The ID is compared
-     * because another agent may claim the name of a live node.
+     * Returns whether the catalog has an agent's node with the member's name and ID. The ID is
+     * compared because another agent may claim the name of a live node.
      */
     private static boolean matchesCatalogNode(State state, MembershipView.Peer member) {
         Node node = CatalogTable.node(state, member.name());
-        return node != null && !node.id().isEmpty() && node.id().equals(Keys.fold(member.id()));
+        return node != null
+                && CatalogTable.hasSerfHealth(state, node.node())
+                && !node.id().isEmpty()
+                && node.id().equals(Keys.fold(member.id()));
     }
 
     private void bind(@Nullable String bound, NodeToken announced) {

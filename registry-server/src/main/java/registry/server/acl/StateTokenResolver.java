@@ -165,7 +165,8 @@ public final class StateTokenResolver implements TokenResolver {
     /**
      * Returns whether a gossip member's node token may act for the node that the member claims to
      * be. If the node is bound to a token, {@code digest} must be that token's digest. An unbound
-     * node must either be absent from the catalog or have the member's node ID.
+     * node must either be absent from the catalog, or have an agent with the member's node ID. An
+     * external node never qualifies, because its ID is no secret.
      */
     private static boolean ownsNode(State state, Claim claim, String digest) {
         String bound = AclTables.boundTo(state, claim.node());
@@ -173,7 +174,10 @@ public final class StateTokenResolver implements TokenResolver {
             return bound.equals(digest);
         }
         Node node = CatalogTable.node(state, claim.node());
-        return node == null || !node.id().isEmpty() && node.id().equals(Keys.fold(claim.nodeId()));
+        return node == null
+                || CatalogTable.hasSerfHealth(state, node.node())
+                        && !node.id().isEmpty()
+                        && node.id().equals(Keys.fold(claim.nodeId()));
     }
 
     /**

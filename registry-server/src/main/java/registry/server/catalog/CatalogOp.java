@@ -11,9 +11,8 @@ public sealed interface CatalogOp extends Op<Boolean> {
     /**
      * A command that registers a node, and optionally a service and checks.
      *
-     * @param byAgent whether the node's own agent sent the registration. If such a registration has
-     *     a node ID and creates the node, a serfHealth check is added. That check makes the leader
-     *     monitor the node even if the node is not a gossip member.
+     * @param byAgent whether the node's own agent sent the registration. See {@link
+     *     #createsAgentNode}.
      */
     record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
         public Register(CatalogRegistration registration) {
@@ -21,13 +20,16 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
 
         /**
-         * Returns whether an agent is registering its own node, and that node is not yet in the
-         * catalog. Returns false if the registration has no node ID.
+         * Returns whether this registration creates an agent's node, or takes over an external node
+         * for an agent. Both require {@code node:write}. The node then gets a serfHealth check,
+         * which makes the leader monitor it even if it is not a gossip member.
          */
         public boolean createsAgentNode(StateView state) {
+            String node = registration.node();
             return byAgent
                     && !registration.id().isEmpty()
-                    && CatalogTable.node(state, registration.node()) == null;
+                    && !CatalogTable.hasSerfHealth(state, node)
+                    && (!registration.skipNodeUpdate() || CatalogTable.node(state, node) == null);
         }
 
         @Override

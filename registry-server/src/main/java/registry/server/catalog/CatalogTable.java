@@ -172,4 +172,12 @@ public final class CatalogTable {
     static String checkKey(String node, String checkId) {
         return Keys.join(Keys.fold(node), Keys.fold(checkId));
     }
+
+    /**
+     * Returns whether a node has a serfHealth check. An agent's registration adds this check, and
+     * the registration of an external node through the catalog API does not.
+     */
+    public static boolean hasSerfHealth(StateView state, String node) {
+        return check(state, node, HealthCheck.SERF_HEALTH) != null;
+    }
 }

@@ -10,7 +10,6 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.common.limit.LogRateLimiter;
 import registry.rpc.membership.MembershipView;
@@ -126,16 +125,16 @@ public final class CatalogMembers implements MembershipView {
     }
 
     /**
-     * Returns whether a node was registered through the catalog API and has no agent. Returns false
-     * if the node has the same ID as the member, because the member is then the node's agent.
+     * Returns whether a node was registered through the catalog API and has no agent. Without ACLs,
+     * a member with the node's ID counts as its agent.
      */
-    private static boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
+    private boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
         return node != null
                 && !hasAgent(catalog, node)
-                && (node.id().isEmpty() || !node.id().equals(Keys.fold(member.id())));
+                && (aclEnabled || node.id().isEmpty() || !node.id().equals(Keys.fold(member.id())));
     }
 
-    private static boolean claimsExternalNode(StateView catalog, @Nullable Node node, Peer member) {
+    private boolean claimsExternalNode(StateView catalog, @Nullable Node node, Peer member) {
         Node withSameId = CatalogTable.nodeById(catalog, member.id());
         return isExternal(catalog, node, member)
                 || withSameId != null
@@ -144,7 +143,7 @@ public final class CatalogMembers implements MembershipView {
     }
 
     private static boolean hasAgent(StateView catalog, Node node) {
-        return CatalogTable.check(catalog, node.node(), HealthCheck.SERF_HEALTH) != null
+        return CatalogTable.hasSerfHealth(catalog, node.node())
                 || AclTables.boundTo(catalog, node.node()) != null;
     }
 

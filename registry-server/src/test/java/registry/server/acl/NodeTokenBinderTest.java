@@ -38,6 +38,8 @@ import registry.server.state.StateCodec;
 class NodeTokenBinderTest {
     private static final String WEB = "aaaaaaaa-1111-2222-3333-444444444401";
     private static final String ANOTHER = "aaaaaaaa-1111-2222-3333-444444444402";
+    private static final String EXTERNAL_NODE =
+            "{\"Node\": \"db\", \"ID\": \"%s\", \"Address\": \"10.0.0.5\"}".formatted(ANOTHER);
 
     @TempDir Path dataDir;
     @AutoClose private TestServer test;
@@ -135,14 +137,39 @@ class NodeTokenBinderTest {
         assertThat(CatalogTable.check(state(), "db", HealthCheck.SERF_HEALTH)).isNull();
     }
 
+    @ParameterizedTest
+    @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
+    void knowingTheIdOfExternalNodeGrantsNothing(MembershipView.State state) {
+        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        member(
+                "db",
+                ANOTHER,
+                state,
+                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("forged")));
+        awaitReconciliation();
+
+        assertThatThrownBy(() -> writes("forged", "db"))
+                .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
+        assertThatThrownBy(
+                        () -> TokenContext.as("forged", () -> test.registerAsAgent(EXTERNAL_NODE)))
+                .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
+        assertThat(CatalogTable.node(state(), "db").address()).isEqualTo("10.0.0.5");
+        assertThat(CatalogTable.hasSerfHealth(state(), "db")).isFalse();
+    }
+
+    @Test
+    void agentWithNodeWriteTakesOverExternalNode() {
+        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        announce("db", ANOTHER, "second");
+        awaitReconciliation();
+
+        TokenContext.as("root", () -> test.registerAsAgent(EXTERNAL_NODE));
+        awaitBound("db", "second");
+    }
+
     @Test
     void forgedMemberCannotRenameExternalNodeById() {
-        TokenContext.as(
-                "root",
-                () ->
-                        test.register(
-                                "{\"Node\": \"db\", \"ID\": \"%s\", \"Address\": \"10.0.0.5\"}"
-                                        .formatted(ANOTHER)));
+        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
         announce("invented", ANOTHER, "forged");
         awaitReconciliation();
 
