@@ -126,11 +126,12 @@ exec_java() {
     #   costs an extra 3 MB for 8,000 classes.
     # - AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
     # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its pages stay clean and shared.
+    # - UseBASE64Intrinsics is off, because C2's decoder overflows the heap before Java 25.0.5.1 (CVE-2026-114938).
     # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from
     #    loading locale data. Together they save 3 MB and 0.2 s of CPU time.
     run=exec
     [ $$ != 1 ] || run=run_as_child
-    $run "$java" -XX:+UseSerialGC -Xms16m -XX:MaxNewSize=24m \
+    $run "$java" -XX:+UseSerialGC -Xms16m -XX:MaxNewSize=24m -XX:-UseBASE64Intrinsics \
         -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTReplayTraining -XX:ArchiveRelocationMode=0 $jvm_flags \
         ${cache:+"-XX:AOTCache=$cache"} -Xlog:aot=off -Xlog:cds=off \
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \

@@ -171,6 +171,14 @@ class LauncherIT {
     }
 
     @Test
+    void disablesVulnerableBase64DecoderOfC2() throws Exception {
+        Map<String, String> variables =
+                Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version", "REGISTRY_COMPILER", "c2");
+        assertThat(run(HOME, variables, "agent").out())
+                .containsPattern("UseBASE64Intrinsics += false");
+    }
+
+    @Test
     void rejectsUnknownCompiler() throws Exception {
         Result result = run(HOME, Map.of("REGISTRY_COMPILER", "c3"), "agent");
         assertThat(result.code()).isOne();
