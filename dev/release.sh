@@ -26,14 +26,10 @@ cp -p "target/dist/registry-$version.tar.gz" "target/dist/registry-$version-linu
     cat packages/EPL-2.0.md
 } >"$out/THIRD-PARTY-LICENSES"
 
-# Merge the SBOMs of both programs and add the Java runtime.
-java=$(sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$home/runtime/release")
-jq -s --arg version "$version" --arg java "$java" '
+# Merge the SBOMs of both programs.
+jq -s '
     .[0] * {
-        components: ([.[].components[]] + [{
-            type: "platform", name: "openjdk", version: $java, "bom-ref": "openjdk",
-            cpe: "cpe:2.3:a:oracle:openjdk:\($java):*:*:*:*:*:*:*"
-        }] | unique_by(."bom-ref")),
+        components: ([.[].components[]] | unique_by(."bom-ref")),
         dependencies: ([.[].dependencies[]] | unique_by(.ref))
     }' "$home/lib/registry-cli.cdx.json" "$home/lib/registry-haproxy.cdx.json" >"$out/registry-$version.cdx.json"
 

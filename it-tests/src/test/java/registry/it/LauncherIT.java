@@ -44,7 +44,7 @@ class LauncherIT {
         String sboms =
                 Files.readString(HOME.resolve("lib/registry-cli.cdx.json"))
                         + Files.readString(HOME.resolve("lib/registry-haproxy.cdx.json"));
-        assertThat(sboms).contains("\"bomFormat\" : \"CycloneDX\"");
+        assertThat(sboms).contains("\"bomFormat\" : \"CycloneDX\"", "npm/htm@", "npm/preact@");
         try (Stream<Path> files = Files.list(HOME.resolve("lib"))) {
             assertThat(
                             files.map(file -> file.getFileName().toString())
@@ -173,7 +173,11 @@ class LauncherIT {
     @Test
     void disablesVulnerableBase64DecoderOfC2() throws Exception {
         Map<String, String> variables =
-                Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version", "REGISTRY_COMPILER", "c2");
+                Map.of(
+                        "REGISTRY_JAVA_OPTS",
+                        "-XX:+PrintFlagsFinal -version",
+                        "REGISTRY_COMPILER",
+                        "c2");
         assertThat(run(HOME, variables, "agent").out())
                 .containsPattern("UseBASE64Intrinsics += false");
     }
