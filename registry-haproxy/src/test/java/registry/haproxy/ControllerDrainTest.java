@@ -13,6 +13,7 @@ import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.runtime.HaproxyVersion;
@@ -22,6 +23,7 @@ import registry.haproxy.runtime.MasterCli;
  * Tests how the controller applies instance changes to HAProxy: adding, draining, removing and
  * replacing instances, and changing their weights.
  */
+@Tag("verify")
 final class ControllerDrainTest extends ControllerFixture {
     @Test
     void growsBackendWhenInstancesExceedSlots() throws Exception {

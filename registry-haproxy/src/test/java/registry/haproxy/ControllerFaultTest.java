@@ -15,6 +15,7 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
@@ -28,6 +29,7 @@ import registry.haproxy.runtime.UnixRuntimeApi;
  * Tests how the controller behaves when instances, HAProxy, the registry, the disk or its own
  * reconciler fail, and when registrations or configuration changes are invalid.
  */
+@Tag("verify")
 final class ControllerFaultTest extends ControllerFixture {
     @Test
     void failsNoRequestWhenInstanceIsKilled() throws Exception {

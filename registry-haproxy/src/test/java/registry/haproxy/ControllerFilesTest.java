@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
@@ -16,6 +17,7 @@ import registry.haproxy.config.ControllerConfig;
  * Tests for user-managed configuration files, certificate renewal, and path settings that change
  * only at startup.
  */
+@Tag("verify")
 final class ControllerFilesTest extends ControllerFixture {
     @Test
     void userFilesAndRulesTakePrecedence() throws Exception {

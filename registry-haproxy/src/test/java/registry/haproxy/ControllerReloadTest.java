@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.HaproxyVersion;
@@ -21,6 +22,7 @@ import registry.haproxy.runtime.Slot;
  * existing connections in the same way as the current worker. Server updates must work even if the
  * user's stats socket lacks {@code level admin}.
  */
+@Tag("verify")
 final class ControllerReloadTest extends ControllerFixture {
     @Test
     void idleClientsReachInstancesAddedAfterReload() throws Exception {

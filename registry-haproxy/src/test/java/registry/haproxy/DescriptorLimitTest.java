@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 
@@ -15,6 +16,7 @@ import registry.haproxy.config.ConfigReader;
  * Tests for the file descriptor limit. HAProxy reserves a descriptor for each slot, even an unused
  * one.
  */
+@Tag("verify")
 final class DescriptorLimitTest extends ControllerFixture {
     @Test
     void haproxyStartsWhenUnusedSlotsExceedItsDescriptorLimit() throws IOException {

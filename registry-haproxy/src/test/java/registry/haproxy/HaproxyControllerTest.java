@@ -13,11 +13,13 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
 /** Tests for service updates, routing, publishing, metrics and TLS. */
+@Tag("verify")
 final class HaproxyControllerTest extends ControllerFixture {
     @Test
     void appliesRegistrationsAndDeregistrations() throws IOException {

@@ -11,12 +11,14 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.runtime.Slot;
 
+@Tag("verify")
 class HaproxyMainTest {
     @TempDir private Path directory;
     private final int frontend = RealHaproxy.freePort();

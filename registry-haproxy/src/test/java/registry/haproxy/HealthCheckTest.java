@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -16,6 +17,7 @@ import registry.haproxy.runtime.Slot;
  * Tests how HAProxy's health checks decide which instances receive traffic, and how server state is
  * preserved across reloads and restarts.
  */
+@Tag("verify")
 final class HealthCheckTest extends ControllerFixture {
     /**
      * Returns the configuration of a service whose check timeout is so long that a stalled check

@@ -33,6 +33,7 @@ import javax.net.SocketFactory;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
@@ -48,6 +49,7 @@ import registry.haproxy.runtime.UnixRuntimeApi;
  * concurrent clients and slow instances, and includes a reload. No request may fail or reach the
  * wrong service. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
  */
+@Tag("verify")
 final class RecipesTest {
     /**
      * How long the test instances delay their response to any request other than a health check.

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -15,6 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests replacing and renaming a service. Clients must be able to finish their requests, and the
  * old backend must not keep the new configuration from loading.
  */
+@Tag("verify")
 final class RemovedServiceTest extends ControllerFixture {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * forwards must be handled like one that the current worker receives directly, including its stick
  * table persistence.
  */
+@Tag("verify")
 final class RequestForwardingTest extends ControllerFixture {
     private static final String DEFAULTS =
             """

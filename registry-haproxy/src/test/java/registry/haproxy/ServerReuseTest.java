@@ -9,12 +9,14 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that an HAProxy server that is changed or added at run time behaves like a server that is
  * declared in the configuration file.
  */
+@Tag("verify")
 final class ServerReuseTest extends ControllerFixture {
     private static String request(Socket client, String headers) throws IOException {
         client.getOutputStream()

@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that HAProxy divides the requests among the instances of a service in the configured
  * proportions.
  */
+@Tag("verify")
 final class TrafficSplitTest extends ControllerFixture {
     private static final int SAMPLE_SIZE = 200;
 

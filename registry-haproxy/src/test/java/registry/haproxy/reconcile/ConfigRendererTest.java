@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,6 +24,7 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
+@Tag("verify")
 class ConfigRendererTest {
     @TempDir private Path directory;
 

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.systemd.SystemdNotifier;
@@ -32,6 +33,7 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.HaproxyVersion;
 
+@Tag("verify")
 class ReconcilerTest {
     @TempDir private Path directory;
     private final RecordingRuntimeApi haproxy = new RecordingRuntimeApi();

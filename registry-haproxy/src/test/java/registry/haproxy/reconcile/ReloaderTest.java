@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.haproxy.RealHaproxy;
@@ -16,6 +17,7 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.runtime.MasterCli;
 
+@Tag("verify")
 class ReloaderTest {
     private static final String TEXT =
             "defaults\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\nlisten a\n  bind :1001\n";
