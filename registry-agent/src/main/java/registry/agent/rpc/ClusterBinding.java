@@ -9,10 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.rpc.ClusterSelector.Selection;
 import registry.api.json.Json;
+import registry.common.os.BackgroundWriter;
 import registry.common.os.DurableFiles;
+import registry.common.task.Clock;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.ServerIdentity;
@@ -52,20 +51,8 @@ public final class ClusterBinding implements AutoCloseable {
     private final Semaphore changed = new Semaphore(0);
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final Thread thread = Thread.ofVirtual().name("cluster-binding").unstarted(this::run);
-
-    /**
-     * The executor that writes the cluster file. Writes run in submission order on a separate
-     * thread, so that a hung disk does not block the thread that submits them.
-     */
-    private final ExecutorService fileWriter =
-            new ThreadPoolExecutor(
-                    0,
-                    1,
-                    0,
-                    TimeUnit.SECONDS,
-                    new LinkedBlockingQueue<>(),
-                    Thread.ofPlatform().daemon().name("cluster-file").factory(),
-                    new ThreadPoolExecutor.DiscardPolicy());
+    private final BackgroundWriter fileWriter =
+            new BackgroundWriter("cluster-file", Clock.SYSTEM, this::write);
 
     private volatile Selection selection;
 
@@ -77,11 +64,8 @@ public final class ClusterBinding implements AutoCloseable {
         static final Stored NONE = new Stored(Selection.NONE, List.of());
     }
 
-    /**
-     * The state that was most recently read from the file or queued to be written to it. After
-     * construction, only the {@code cluster-binding} thread accesses this field.
-     */
-    private Stored stored;
+    /** The state that the file contains or is about to contain. */
+    private volatile Stored stored;
 
     /**
      * Reads the stored cluster ID and starts watching gossip.
@@ -261,29 +245,22 @@ public final class ClusterBinding implements AutoCloseable {
         var next = new Stored(selection, voters);
         if (!next.equals(stored)) {
             stored = next;
-            fileWriter.execute(() -> write(next));
+            fileWriter.request();
         }
         boolean isSettled = selector.isSettled(all);
         monitor.poll(isSettled ? Set.of() : serverAddresses().keySet());
         return isSettled;
     }
 
-    private void write(Stored next) {
-        try {
-            if (file != null) {
-                DurableFiles.replace(file, Json.write(next));
-            }
-        } catch (IOException e) {
-            log.warn(
-                    "failed to store the cluster ID: file={} error=\"{}\"",
-                    file,
-                    DurableFiles.reason(e));
+    private void write() throws IOException {
+        if (file != null) {
+            DurableFiles.replace(file, Json.write(stored));
         }
     }
 
     /**
      * Stops the background thread and clears the stored cluster ID, so that the agent selects a
-     * cluster again when it next starts. Blocks until the write to the cluster file has finished.
+     * cluster again when it next starts. Waits for the write to the cluster file.
      */
     public void forget() {
         thread.interrupt();
@@ -293,14 +270,15 @@ public final class ClusterBinding implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
 
-        fileWriter.execute(() -> write(Stored.NONE));
+        stored = Stored.NONE;
+        fileWriter.request();
         fileWriter.close();
     }
 
     @Override
     public void close() {
         thread.interrupt();
-        fileWriter.shutdown();
+        fileWriter.close();
         transport.close();
     }
 }

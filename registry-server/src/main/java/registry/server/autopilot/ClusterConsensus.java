@@ -652,6 +652,6 @@ public final class ClusterConsensus implements Consensus {
         if (node != null) {
             node.close();
         }
-        directory.awaitWritten();
+        directory.close();
     }
 }

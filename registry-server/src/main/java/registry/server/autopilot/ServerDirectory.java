@@ -14,6 +14,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.common.net.IpAddresses;
+import registry.common.os.BackgroundWriter;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
 import registry.rpc.membership.ServerIdentity;
@@ -54,9 +56,10 @@ final class ServerDirectory {
      */
     private volatile SortedMap<String, InetSocketAddress> storedAddresses;
 
-    /** The thread that performs the latest write of {@link #storedAddresses}. */
+    private final BackgroundWriter writer;
+
     @GuardedBy("this")
-    private @Nullable Thread writer;
+    private boolean savedSinceStart;
 
     ServerDirectory(ServerConfig config, RaftStorage storage, MembershipView members) {
         this.config = config;
@@ -64,6 +67,11 @@ final class ServerDirectory {
         this.storage = storage;
         this.members = members;
         this.storedAddresses = storage.addresses();
+        this.writer =
+                new BackgroundWriter(
+                        "peer-addresses",
+                        Clock.SYSTEM,
+                        () -> storage.saveAddresses(storedAddresses));
         members.onChange(() -> changed = true);
     }
 
@@ -263,28 +271,16 @@ final class ServerDirectory {
         boolean isKnown =
                 !found.isEmpty()
                         || peers.stream().map(Peer::id).toList().equals(List.of(storage.raftId()));
-        if (isKnown && (writer == null || (!found.equals(storedAddresses) && !writer.isAlive()))) {
+        if (isKnown && (!savedSinceStart || !found.equals(storedAddresses))) {
             storedAddresses = found;
-            writer =
-                    Thread.ofPlatform()
-                            .daemon()
-                            .name("peer-addresses")
-                            .start(() -> storage.saveAddresses(found));
+            savedSinceStart = true;
+            writer.request();
         }
     }
 
-    /**
-     * Blocks until the latest background write that {@link #saveAddresses} started has finished.
-     * Returns immediately if there is none.
-     */
-    synchronized void awaitWritten() {
-        try {
-            if (writer != null) {
-                writer.join();
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+    /** Completes the write that {@link #saveAddresses} has requested. */
+    void close() {
+        writer.close();
     }
 
     /**
