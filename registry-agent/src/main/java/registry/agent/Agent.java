@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.InstantSource;
 import java.util.List;
 import java.util.Random;
 import java.util.SortedMap;
@@ -49,6 +48,7 @@ import registry.api.Node;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
 import registry.common.systemd.SystemdNotifier;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
@@ -147,7 +147,12 @@ public final class Agent implements AgentControl, AutoCloseable {
         this.status = status;
         this.shutdown = shutdown;
         configWatcher =
-                config.process().autoReloadConfig() ? new ConfigWatcher(sources.paths()) : null;
+                config.process().autoReloadConfig()
+                        ? new ConfigWatcher(
+                                sources.paths(),
+                                Clock.PLATFORM,
+                                () -> reloadAndLog("configuration files changed, reloading"))
+                        : null;
         api = LocalApiAddress.of(config);
         metrics = new Metrics(config.telemetry(), List.of(new ProcessMetrics(), this::readGauges));
         try {
@@ -221,14 +226,13 @@ public final class Agent implements AgentControl, AutoCloseable {
             snapshots.start();
         }
         if (configWatcher != null) {
-            closer.register(configWatcher)
-                    .start(() -> reloadAndLog("configuration files changed, reloading"));
+            closer.register(configWatcher).start();
         }
         if (config.node().dataDir() != null) {
             ConnectivityCheck connectivity = cluster.membership.connectivity();
             HostMonitor monitor =
                     closer.register(
-                            HostMonitor.start(
+                            new HostMonitor(
                                     storage.directory.path(),
                                     connectivity::diagnose,
                                     cluster::datacenterRejection,
@@ -310,7 +314,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                         out -> agentClient.call(SnapshotEndpoint.save()).writeTo(out),
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(cluster.membership, config.node().name()),
-                        InstantSource.system()));
+                        Clock.PLATFORM));
     }
 
     /**

@@ -25,6 +25,7 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.common.net.IpAddresses;
 import registry.common.os.AsyncLogStream;
+import registry.common.task.Clock;
 import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.ServerClient;
@@ -167,7 +168,7 @@ final class ClusterComponents {
                     }
                 },
                 membership,
-                System::nanoTime,
+                Clock.SYSTEM,
                 ClusterComponents::halt);
     }
 

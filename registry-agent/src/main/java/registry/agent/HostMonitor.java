@@ -9,31 +9,35 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DiskIo;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
  * A periodic check for problems that an operator has to fix. It detects a nearly full disk, blocked
  * gossip traffic, and a rejected connection to another datacenter. It also detects an enabled
  * systemd unit that may start Consul instead of this agent at the next boot.
- *
- * @param thread the thread that runs the checks until it is interrupted
- * @param wakeUps the semaphore that is released to run the checks before the next interval
  */
-record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
+final class HostMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);
     private static final Duration CHECK_INTERVAL = Duration.ofMinutes(1);
     private static final Path SYSTEMD_UNITS_DIR = Path.of("/etc/systemd/system");
     private static final int MAX_DISK_USAGE_PERCENT = 90;
 
+    private final Path dataDir;
+    private final Supplier<Optional<String>> port;
+    private final Supplier<Optional<String>> datacenter;
+    private final Consumer<Map<String, String>> listener;
+    private final Loop loop = new Loop("host-monitor", Clock.SYSTEM, _ -> check());
+    private Map<String, String> reported = Map.of();
+
     /**
-     * Starts the monitor thread.
+     * Starts the monitor.
      *
      * @param port supplies the current problem with the gossip port, or empty if there is none. The
      *     supplier may block.
@@ -42,57 +46,40 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
      * @param listener the consumer that receives all current warnings whenever they change. The map
      *     key is the kind of warning, such as {@code disk}.
      */
-    static HostMonitor start(
+    HostMonitor(
             Path dataDir,
             Supplier<Optional<String>> port,
             Supplier<Optional<String>> datacenter,
             Consumer<Map<String, String>> listener) {
-        var wakeUps = new Semaphore(0);
-        return new HostMonitor(
-                Thread.ofVirtual()
-                        .name("host-monitor")
-                        .start(() -> {
-                            Map<String, String> before = Map.of();
-                            while (!Thread.currentThread().isInterrupted()) {
-                                var warnings = new TreeMap<String, String>();
-                                DiskIo.call(() -> checkConsulUnit(SYSTEMD_UNITS_DIR))
-                                        .ifPresent(text -> warnings.put("consul", text));
-                                DiskIo.call(() -> checkDiskUsage(dataDir))
-                                        .ifPresent(text -> warnings.put("disk", text));
-                                port.get().ifPresent(text -> warnings.put("port", text));
-                                datacenter
-                                        .get()
-                                        .ifPresent(text ->
-                                                warnings.put(
-                                                        "datacenter", "retry_join_wan: " + text));
-                                if (Thread.currentThread().isInterrupted()) {
-                                    // An interrupted network probe reports a false failure.
-                                    return;
-                                }
-                                if (!warnings.equals(before)) {
-                                    warnings.values().forEach(log::warn);
-                                    listener.accept(warnings);
-                                }
-                                before = warnings;
-                                pause(wakeUps);
-                            }
-                        }),
-                wakeUps);
+        this.dataDir = dataDir;
+        this.port = port;
+        this.datacenter = datacenter;
+        this.listener = listener;
+        loop.start();
     }
 
-    private static void pause(Semaphore wakeUps) {
-        try {
-            if (wakeUps.tryAcquire(CHECK_INTERVAL.toNanos(), TimeUnit.NANOSECONDS)) {
-                wakeUps.drainPermits();
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+    private Duration check() throws InterruptedException {
+        var warnings = new TreeMap<String, String>();
+        DiskIo.call(() -> checkConsulUnit(SYSTEMD_UNITS_DIR))
+                .ifPresent(text -> warnings.put("consul", text));
+        DiskIo.call(() -> checkDiskUsage(dataDir)).ifPresent(text -> warnings.put("disk", text));
+        port.get().ifPresent(text -> warnings.put("port", text));
+        datacenter.get().ifPresent(text -> warnings.put("datacenter", "retry_join_wan: " + text));
+        if (Thread.interrupted()) {
+            // An interrupted network probe reports a false failure.
+            throw new InterruptedException();
         }
+        if (!warnings.equals(reported)) {
+            warnings.values().forEach(log::warn);
+            listener.accept(warnings);
+            reported = warnings;
+        }
+        return CHECK_INTERVAL;
     }
 
     /** Runs the checks without waiting for the next interval. Does not block. */
     void checkNow() {
-        wakeUps.release();
+        loop.wake();
     }
 
     /**
@@ -149,6 +136,6 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.interrupt();
+        loop.close();
     }
 }

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SortedMap;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
 import registry.server.Server;
@@ -41,7 +42,7 @@ public final class SingleServer implements AutoCloseable {
                         config,
                         stateMachine -> start(config, stateMachine),
                         new EmptyMembership(),
-                        System::nanoTime,
+                        Clock.SYSTEM,
                         System.err::println);
     }
 

@@ -1,14 +1,14 @@
 package registry.rpc;
 
 import java.time.Duration;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
  * A {@link ServerClient} that retries requests across leader elections and server failures.
@@ -39,7 +39,6 @@ import registry.api.ApiException;
  * health check thread call their methods concurrently.
  */
 public abstract class RetryingServerClient implements ServerClient, AutoCloseable {
-    private static final Logger log = LoggerFactory.getLogger(RetryingServerClient.class);
 
     /**
      * How long a request is retried while no leader is available, unless {@link RetryState} resets
@@ -56,29 +55,31 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
 
     private static final long READ_IDLE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /**
-     * The base interval between health checks while the client is idle. Also used after {@link
-     * #checkServers} throws an exception.
-     */
+    /** The base interval between health checks while the client is idle. */
     protected static final long IDLE_CHECK_INTERVAL_MILLIS = 2_000;
 
     /**
-     * How long the health check thread waits after it is woken, before it checks the servers. The
-     * delay gives a new connection time to become usable. It also avoids a needless check if the
-     * write that woke the thread finishes quickly.
+     * The delay between a wake-up and the health check. The delay gives a new connection time to
+     * become usable. It also avoids a needless check if the write that caused the wake-up finishes
+     * quickly.
      */
-    private static final long WAKEUP_DELAY_MILLIS = 50;
+    private static final Duration WAKEUP_DELAY = Duration.ofMillis(50);
+
+    /** Health checks must abort calls to a failed server even while all carriers are busy. */
+    private static final Clock CLOCK = Clock.PLATFORM;
 
     private final RequestIdGenerator requestIds = new RequestIdGenerator();
     private final AtomicInteger pendingReads = new AtomicInteger();
     private final AtomicInteger pendingWrites = new AtomicInteger();
-    private volatile long lastReadStartNanos = System.nanoTime();
+    private volatile long lastReadStartNanos = CLOCK.nanos();
 
-    private final Thread healthCheckThread =
-            Thread.ofPlatform().name("rpc-timer").daemon().unstarted(this::healthCheckLoop);
-    private final Semaphore wakeupSignal = new Semaphore(0);
+    private final Loop healthChecks = new Loop("rpc-health", CLOCK, this::checkHealth);
+    private final AtomicBoolean wakeupScheduled = new AtomicBoolean();
 
-    /** Whether a new request must wake the health check thread, which may be in a long wait. */
+    /** When the next health check is due. Only {@link #healthChecks} uses this field. */
+    private long nextCheckNanos = CLOCK.nanos();
+
+    /** Whether a new request must wake the health checks, which may be in a long wait. */
     private volatile boolean needsWakeup;
 
     private volatile boolean checkRequested;
@@ -149,7 +150,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         if (!expectsServers()) {
             throw noServerError();
         }
-        long startNanos = System.nanoTime();
+        long startNanos = CLOCK.nanos();
         Duration maxProcessingTime = request.minIndex() == 0 ? Duration.ZERO : request.maxWait();
         var retryState =
                 new RetryState(
@@ -189,7 +190,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
                         leaderWaitTimeoutMillis,
                         maxServerLeaderWaitMillis(),
                         MAX_WRITE_PROCESSING_TIME,
-                        System.nanoTime());
+                        CLOCK.nanos());
         pendingWrites.incrementAndGet();
         try {
             return sendWithRetries(false, retryState, target -> target.send(request, retryState));
@@ -211,12 +212,12 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
             throws InterruptedException {
         if (needsWakeup) {
             needsWakeup = false;
-            wakeupSignal.release();
+            scheduleWakeup();
         }
         RpcTarget target = null;
         while (true) {
             ApiException error;
-            long attemptStartNanos = System.nanoTime();
+            long attemptStartNanos = CLOCK.nanos();
             target = selectServer(allowStale, target);
             if (target == null) {
                 error = noServerError();
@@ -227,7 +228,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
                     error = e;
                 }
             }
-            long now = System.nanoTime();
+            long now = CLOCK.nanos();
             ApiException finalError = retryState.recordFailure(error, attemptStartNanos, now);
             if (finalError != null) {
                 throw finalError;
@@ -240,57 +241,49 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     /**
-     * Starts the health check thread. Call this once, after the subclass is fully initialized,
-     * because the thread calls {@link #checkServers} immediately.
+     * Starts the health checks. Call this once, after the subclass is fully initialized, because
+     * {@link #checkServers} is called immediately.
      */
     protected final void startHealthChecks() {
-        healthCheckThread.start();
+        healthChecks.start();
     }
 
     /** Requests a health check ahead of schedule, even if the client is idle. Does not block. */
     protected final void requestHealthCheck() {
         checkRequested = true;
-        wakeupSignal.release();
+        scheduleWakeup();
     }
 
-    private void healthCheckLoop() {
-        long nextCheckNanos = System.nanoTime();
-        try {
-            while (true) {
-                // Set needsWakeup before computing "idle" to avoid a lost wakeup. If a request
-                // starts concurrently, either this thread sees that request, or the request sees
-                // needsWakeup and wakes this thread.
-                needsWakeup = true;
-                boolean idle =
-                        pendingWrites.get() == 0
-                                && System.nanoTime() - lastReadStartNanos > READ_IDLE_TIMEOUT_NANOS;
-                if (!idle) {
-                    needsWakeup = false;
-                }
-                if (!idle || checkRequested || System.nanoTime() - nextCheckNanos >= 0) {
-                    checkRequested = false;
-                    long delayMillis = IDLE_CHECK_INTERVAL_MILLIS;
-                    try {
-                        delayMillis = checkServers(idle);
-                    } catch (RuntimeException e) {
-                        log.error("failed to check server health", e);
-                    }
-                    nextCheckNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(delayMillis);
-                }
-                if (wakeupSignal.tryAcquire(
-                        nextCheckNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
-                    wakeupSignal.drainPermits();
-                    Thread.sleep(WAKEUP_DELAY_MILLIS);
-                }
-            }
-        } catch (InterruptedException closing) {
-            // close() interrupts this thread to stop it.
+    private void scheduleWakeup() {
+        if (wakeupScheduled.compareAndSet(false, true)) {
+            CLOCK.after(
+                    WAKEUP_DELAY,
+                    () -> {
+                        wakeupScheduled.set(false);
+                        healthChecks.wake();
+                    });
         }
     }
 
+    private Duration checkHealth(long nowNanos) {
+        // Set needsWakeup before computing "idle" to avoid a lost wakeup. If a request starts
+        // concurrently, either this step sees that request, or the request sees needsWakeup.
+        needsWakeup = true;
+        boolean idle =
+                pendingWrites.get() == 0 && nowNanos - lastReadStartNanos > READ_IDLE_TIMEOUT_NANOS;
+        if (!idle) {
+            needsWakeup = false;
+        }
+        if (!idle || checkRequested || nowNanos - nextCheckNanos >= 0) {
+            checkRequested = false;
+            nextCheckNanos = nowNanos + TimeUnit.MILLISECONDS.toNanos(checkServers(idle));
+        }
+        return Duration.ofNanos(nextCheckNanos - nowNanos);
+    }
+
     /**
-     * Checks which servers are responsive and which is the leader. Called only by the health check
-     * thread; must not block. A runtime exception is logged and does not stop later checks.
+     * Checks which servers are responsive and which is the leader. Calls never overlap and must not
+     * block. A runtime exception is logged and does not stop later checks.
      *
      * @param idle whether no write is pending and no read has started in the last second
      * @return the delay until the next check, in milliseconds. The check runs earlier if {@link
@@ -306,6 +299,6 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     @Override
     public void close() {
         closed = true;
-        healthCheckThread.interrupt();
+        healthChecks.close();
     }
 }

@@ -1,15 +1,14 @@
 package registry.server;
 
 import java.util.List;
-import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.common.os.HeapMonitor;
+import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Credential;
 import registry.rpc.Freshness;
@@ -67,9 +66,6 @@ public final class Server implements ServerClient, AutoCloseable {
     private final RetryFence retryFence;
     private final boolean allowsAnonymous;
 
-    /** The signal that wakes the leader tasks. */
-    private final Semaphore signals = new Semaphore(0);
-
     /**
      * Creates and starts a server.
      *
@@ -81,7 +77,7 @@ public final class Server implements ServerClient, AutoCloseable {
             ServerConfig config,
             Function<StateMachine, Consensus> consensus,
             MembershipView members,
-            LongSupplier nanoTime,
+            Clock clock,
             Consumer<String> halt) {
         this(
                 config,
@@ -90,7 +86,7 @@ public final class Server implements ServerClient, AutoCloseable {
                         : TokenResolver.OFF,
                 consensus,
                 members,
-                nanoTime,
+                clock,
                 halt);
     }
 
@@ -99,14 +95,15 @@ public final class Server implements ServerClient, AutoCloseable {
             TokenResolver tokens,
             Function<StateMachine, Consensus> consensus,
             MembershipView members,
-            LongSupplier nanoTime,
+            Clock clock,
             Consumer<String> halt) {
         store = new StateStore(new StateWatches(BlockingQueries::wake));
         var responseCache = BlockingQueries.newCache();
         HeapMonitor heap = HeapMonitor.ofProcess();
-        var fsm = new Fsm(store, nanoTime, signals::release, responseCache::clear, halt, heap);
+        leader = new LeaderLoop(clock);
+        var fsm = new Fsm(store, clock, leader::wake, responseCache::clear, halt, heap);
         this.consensus = consensus.apply(fsm);
-        var log = new LogProposer(this.consensus, fsm, System::currentTimeMillis);
+        var log = new LogProposer(this.consensus, fsm, clock);
         Proposer proposer =
                 wakingLeaderTasks(
                         new MemoryAdmissionControl(
@@ -128,7 +125,7 @@ public final class Server implements ServerClient, AutoCloseable {
                         FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store)),
                         proposer,
                         fsm::time,
-                        nanoTime,
+                        clock,
                         Fsm.TABLES,
                         new ServerContext.Components());
         handlers = new EndpointRegistry(new RequestLimits(config.limits()));
@@ -138,14 +135,9 @@ public final class Server implements ServerClient, AutoCloseable {
         access = new AccessControl(tokens, handlers, this.consensus);
         blockingReads =
                 new BlockingQueries(store, this.consensus, handlers::plan, responseCache, access);
-        leader =
-                new LeaderLoop(
-                        fsm::leadingTerm,
-                        signals,
-                        Features.leaderTasks(context),
-                        blockingReads::leadershipLost);
-        members.onChange(signals::release);
-        leader.start();
+        members.onChange(leader::wake);
+        leader.start(
+                fsm::leadingTerm, Features.leaderTasks(context), blockingReads::leadershipLost);
         for (Feature feature : Features.ALL) {
             feature.start(context);
         }
@@ -170,7 +162,7 @@ public final class Server implements ServerClient, AutoCloseable {
                                 && target.serviceId().isEmpty()
                                 && (target.checkId().isEmpty()
                                         || target.checkId().equals(HealthCheck.SERF_HEALTH))) {
-                    signals.release();
+                    leader.wake();
                 }
                 return result;
             }

@@ -15,6 +15,9 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import java.util.Set;
+import registry.common.task.Clock;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
 import registry.server.state.Deterministic;
 import registry.server.state.Op;
 
@@ -199,6 +202,17 @@ class ArchitectureTest {
                                                             .contains(type.getName())
                                                     || type.getPackageName()
                                                             .equals("java.util.random")));
+
+    /** The exempt classes read the clock on the leader, to put the time into new commands. */
+    @ArchTest
+    static final ArchRule fsmPathHasNoInjectedClock =
+            noClasses()
+                    .that(onFsmPath())
+                    .and()
+                    .doNotBelongToAnyOf(Fsm.class, LogProposer.class)
+                    .should()
+                    .dependOnClassesThat()
+                    .areAssignableTo(Clock.class);
 
     /**
      * Deterministic code may call other server code only if that code is also deterministic.

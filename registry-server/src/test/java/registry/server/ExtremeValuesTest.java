@@ -40,6 +40,7 @@ import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
+import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Credential;
 import registry.rpc.RequestId;
@@ -435,7 +436,9 @@ class ExtremeValuesTest {
      */
     private Set<Class<?>> checkCommands(long seed) throws Exception {
         try (var _ = start(seed, true)) {
-            var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
+            var log =
+                    new LogProposer(
+                            test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
             log.propose(new FeatureLevelOp.Raise(Features.SUPPORTED_LEVEL));
             List<CommandType<?>> types = Features.commands();
             var neverApplied = new HashSet<Class<?>>();

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -154,6 +155,7 @@ public final class TestServer implements AutoCloseable {
                             builder.acl = acl;
                             builder.typeOf = definition -> definition.tcp() == null ? "" : "tcp";
                         });
+        var clock = new TestClock(nanos::get, InstantSource.system());
         var created = new LocalConsensus[1];
         var factory = LocalConsensus.into(created);
         Consumer<String> halt =
@@ -162,8 +164,8 @@ public final class TestServer implements AutoCloseable {
                 };
         server =
                 tokens == null
-                        ? new Server(config, factory, members, nanos::get, halt)
-                        : new Server(config, tokens, factory, members, nanos::get, halt);
+                        ? new Server(config, factory, members, clock, halt)
+                        : new Server(config, tokens, factory, members, clock, halt);
         consensus = created[0];
     }
 

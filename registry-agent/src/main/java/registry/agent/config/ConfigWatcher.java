@@ -10,7 +10,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
  * The file watcher for {@code auto_reload_config}. It polls the configuration files once per
@@ -22,45 +23,35 @@ public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
 
     private final List<String> paths;
-    private final Duration interval;
-    private final TreeMap<String, String> initialState;
-    private volatile @Nullable Thread thread;
+    private final Runnable onChange;
+    private final Loop loop;
+    private TreeMap<String, String> reported;
+    private TreeMap<String, String> previous;
 
     /**
      * Creates a watcher and records the current state of the files. Changes made between this call
      * and {@link #start} are also reported.
      */
-    public ConfigWatcher(List<String> paths) {
-        this(paths, INTERVAL);
-    }
-
-    ConfigWatcher(List<String> paths, Duration interval) {
+    public ConfigWatcher(List<String> paths, Clock clock, Runnable onChange) {
         this.paths = List.copyOf(paths);
-        this.interval = interval;
-        initialState = state();
+        this.onChange = onChange;
+        loop = new Loop("config-watcher", clock, _ -> poll());
+        reported = state();
+        previous = reported;
     }
 
-    public void start(Runnable onChange) {
-        // Use a platform thread, because the polling blocks on the disk (see DiskIo).
-        thread = Thread.ofPlatform().daemon().name("config-watcher").start(() -> run(onChange));
+    public void start() {
+        loop.start();
     }
 
-    private void run(Runnable onChange) {
-        try {
-            TreeMap<String, String> reported = initialState;
-            TreeMap<String, String> previous = reported;
-            while (true) {
-                Thread.sleep(interval);
-                TreeMap<String, String> current = state();
-                if (current.equals(previous) && !current.equals(reported)) {
-                    reported = current;
-                    onChange.run();
-                }
-                previous = current;
-            }
-        } catch (InterruptedException e) {
-            // The watcher was closed.
+    private Duration poll() {
+        TreeMap<String, String> current = state();
+        if (current.equals(previous) && !current.equals(reported)) {
+            reported = current;
+            onChange.run();
         }
+        previous = current;
+        return INTERVAL;
     }
 
     /** Returns the modification time, size and inode of each file, by path. */
@@ -97,9 +88,6 @@ public final class ConfigWatcher implements AutoCloseable {
 
     @Override
     public void close() {
-        Thread running = thread;
-        if (running != null) {
-            running.interrupt();
-        }
+        loop.close();
     }
 }

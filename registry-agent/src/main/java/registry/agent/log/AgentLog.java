@@ -20,7 +20,6 @@ import ch.qos.logback.core.spi.FilterReply;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.time.Clock;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.LinkedHashMap;
@@ -36,6 +35,7 @@ import registry.agent.config.AgentConfig.Log;
 import registry.agent.metrics.Metrics;
 import registry.api.json.Json;
 import registry.common.os.AsyncLogStream;
+import registry.common.task.Clock;
 
 /**
  * The logging setup, which by default writes Consul-style lines to stdout: {@code
@@ -102,7 +102,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         root.detachAndStopAllAppenders();
         attach(context, new ConsoleAppender<>(), config.json());
         if (config.file() != null) {
-            var file = new RotatingFile(config.file(), Clock.systemUTC());
+            var file = new RotatingFile(config.file(), Clock.SYSTEM);
             context.putObject(FILE_KEY, file);
             var appender = new OutputStreamAppender<ILoggingEvent>();
             appender.setOutputStream(new AsyncLogStream(file, AgentLog::logDroppedLines));

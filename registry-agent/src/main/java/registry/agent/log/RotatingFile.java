@@ -7,7 +7,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.time.Clock;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -17,6 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.LogFile;
 import registry.common.os.DurableFiles;
+import registry.common.task.Clock;
 
 /**
  * A log file that is rotated by size and age. On rotation, {@code consul.log} is renamed to {@code
@@ -88,7 +88,7 @@ final class RotatingFile extends OutputStream {
     @Override
     public void write(byte[] line, int offset, int count) throws IOException {
         boolean isFull = config.rotateBytes() > 0 && length >= config.rotateBytes();
-        if (isFull || !clock.instant().isBefore(created.plus(config.rotateDuration()))) {
+        if (isFull || !clock.now().isBefore(created.plus(config.rotateDuration()))) {
             rotate();
         }
         if (reopenRequested) {
@@ -120,7 +120,7 @@ final class RotatingFile extends OutputStream {
 
     private void resetCounters() {
         length = 0;
-        created = clock.instant();
+        created = clock.now();
     }
 
     private void rotate() {
@@ -132,7 +132,7 @@ final class RotatingFile extends OutputStream {
             if (config.rotateMaxFiles() < 0) {
                 Files.deleteIfExists(file);
             } else {
-                renamedAt = Math.max(renamedAt + 1, nanos(clock.instant()));
+                renamedAt = Math.max(renamedAt + 1, nanos(clock.now()));
                 Files.move(file, file.resolveSibling(stem + "-" + renamedAt + extension));
             }
             if (config.rotateMaxFiles() != 0) {

@@ -13,6 +13,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.Telemetry;
+import registry.common.task.Clock;
 
 /**
  * The registry of an agent's metrics, named as in Consul
@@ -98,7 +99,7 @@ public final class Metrics {
     private static final int MAX_STATSD_VALUES = 256;
 
     private final Telemetry telemetry;
-    private final Series.Clock clock;
+    private final Clock clock;
     private final long firstInterval;
     private final Map<Name, Series> counters = new ConcurrentSkipListMap<>();
     private final Map<Name, Series> samples = new ConcurrentSkipListMap<>();
@@ -110,10 +111,10 @@ public final class Metrics {
      * @param gauges the gauge sources, in output order
      */
     public Metrics(Telemetry telemetry, List<Gauges> gauges) {
-        this(telemetry, gauges, System::currentTimeMillis);
+        this(telemetry, gauges, Clock.SYSTEM);
     }
 
-    Metrics(Telemetry telemetry, List<Gauges> gauges, Series.Clock clock) {
+    Metrics(Telemetry telemetry, List<Gauges> gauges, Clock clock) {
         this.telemetry = telemetry;
         this.gauges = List.copyOf(gauges);
         this.clock = clock;

@@ -6,6 +6,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import registry.common.task.Clock;
 
 /**
  * A counter or a series of measurements. It keeps statistics for the current and the previous
@@ -49,11 +50,6 @@ public final class Series {
             double spread = count * squares - sum * sum;
             return count < 2 ? 0 : Math.sqrt(Math.max(0, spread) / ((double) count * (count - 1)));
         }
-    }
-
-    /** The wall clock, in milliseconds since the epoch. */
-    interface Clock {
-        long millis();
     }
 
     /**

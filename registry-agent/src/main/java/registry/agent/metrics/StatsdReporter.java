@@ -8,6 +8,7 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -16,11 +17,13 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
 import registry.common.net.HostPort;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
- * A background thread that sends each interval's metrics to statsd, statsite and DogStatsD as
- * {@code NAME:VALUE|TYPE} lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). A
- * failed send is not retried, so the metrics of that interval are lost.
+ * A background task that sends each interval's metrics to statsd, statsite and DogStatsD as {@code
+ * NAME:VALUE|TYPE} lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). A failed send
+ * is not retried, so the metrics of that interval are lost.
  */
 public final class StatsdReporter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StatsdReporter.class);
@@ -33,7 +36,7 @@ public final class StatsdReporter implements AutoCloseable {
     private final Metrics metrics;
     private final MetricsTargets to;
     private final String host;
-    private final Thread thread;
+    private final Loop loop = new Loop("metrics-sender", Clock.PLATFORM, _ -> report());
     private boolean failing;
 
     /** Starts the reporter. The first report is sent at the end of the current interval. */
@@ -41,30 +44,27 @@ public final class StatsdReporter implements AutoCloseable {
         this.metrics = metrics;
         this.to = telemetry.targets();
         this.host = telemetry.host();
-        thread = Thread.ofPlatform().daemon().name("metrics-sender").start(this::run);
+        Clock.PLATFORM.after(untilEndOfInterval(), loop::start);
     }
 
-    private void run() {
+    private static Duration untilEndOfInterval() {
+        return Duration.ofMillis(
+                Metrics.INTERVAL_MILLIS - Clock.PLATFORM.millis() % Metrics.INTERVAL_MILLIS);
+    }
+
+    private Duration report() {
         try {
-            while (true) {
-                Thread.sleep(
-                        Metrics.INTERVAL_MILLIS
-                                - System.currentTimeMillis() % Metrics.INTERVAL_MILLIS);
-                try {
-                    send();
-                    failing = false;
-                } catch (IOException | RuntimeException e) {
-                    if (!failing) {
-                        LOG.warn(
-                                "failed to send metrics, will try again at the next interval: error=\"{}\"",
-                                e.toString());
-                    }
-                    failing = true;
-                }
+            send();
+            failing = false;
+        } catch (IOException | RuntimeException e) {
+            if (!failing && !Thread.currentThread().isInterrupted()) {
+                LOG.warn(
+                        "failed to send metrics, will try again at the next interval: error=\"{}\"",
+                        e.toString());
             }
-        } catch (InterruptedException e) {
-            // close() interrupts this thread to stop it.
+            failing = true;
         }
+        return untilEndOfInterval();
     }
 
     void send() throws IOException {
@@ -128,6 +128,6 @@ public final class StatsdReporter implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.interrupt();
+        loop.close();
     }
 }

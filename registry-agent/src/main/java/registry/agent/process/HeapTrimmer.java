@@ -2,6 +2,8 @@ package registry.agent.process;
 
 import java.time.Duration;
 import java.util.function.LongSupplier;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
  * A background task that triggers a full garbage collection when the heap has grown by more than an
@@ -64,18 +66,12 @@ public final class HeapTrimmer {
 
     public static void start() {
         var trimmer = new HeapTrimmer(Runtime.getRuntime()::totalMemory, System::gc);
-        Thread.ofVirtual()
-                .name("heap-trimmer")
-                .start(() -> {
-                    try {
-                        while (true) {
-                            Thread.sleep(CHECK_INTERVAL);
-                            trimmer.check();
-                        }
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                });
+        Loop.Step step =
+                _ -> {
+                    trimmer.check();
+                    return CHECK_INTERVAL;
+                };
+        new Loop("heap-trimmer", Clock.SYSTEM, step).start();
     }
 
     /**

@@ -5,8 +5,6 @@ import java.net.ConnectException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -14,20 +12,23 @@ import org.slf4j.LoggerFactory;
 import registry.common.client.RegistryClient;
 import registry.common.net.IpAddresses;
 import registry.common.systemd.SystemdNotifier;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
  * A background task that reports this agent's readiness and status line to systemd and sends
- * watchdog pings. Its thread runs only under systemd. Pings are skipped while the agent's HTTP API
- * is unresponsive, so that systemd restarts a hung agent.
+ * watchdog pings. It runs only under systemd. Pings are skipped while the agent's HTTP API is
+ * unresponsive, so that systemd restarts a hung agent.
  */
 public final class SystemdStatus implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SystemdStatus.class);
     private static final Duration STATUS_INTERVAL = Duration.ofSeconds(2);
 
     private final SystemdNotifier systemd;
-    private final CountDownLatch closed = new CountDownLatch(1);
+    private final Loop loop = new Loop("systemd", Clock.PLATFORM, this::report);
+    private long lastPingNanos = Clock.PLATFORM.nanos();
     private volatile Supplier<String> text = () -> "starting: opening the data directory";
     private volatile @Nullable RegistryClient api;
     private volatile boolean ready;
@@ -35,7 +36,7 @@ public final class SystemdStatus implements AutoCloseable {
     public SystemdStatus(SystemdNotifier systemd) {
         this.systemd = systemd;
         if (systemd.isEnabled()) {
-            Thread.ofPlatform().daemon().name("systemd").start(this::report);
+            loop.start();
         }
     }
 
@@ -73,34 +74,25 @@ public final class SystemdStatus implements AutoCloseable {
 
     @Override
     public void close() {
-        closed.countDown();
+        loop.close();
     }
 
-    private void report() {
+    private Duration report(long nowNanos) {
         long watchdog = systemd.watchdog().toNanos();
         // Ping well before the watchdog timeout, so that a slightly late ping still arrives in
         // time.
         long pingIntervalNanos = watchdog / 3;
-        long period =
-                watchdog == 0
-                        ? STATUS_INTERVAL.toNanos()
-                        : Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6);
-        long lastPingNanos = System.nanoTime();
-        try {
-            while (!closed.await(period, TimeUnit.NANOSECONDS)) {
-                long now = System.nanoTime();
-                systemd.status(text.get());
-                if (ready
-                        && watchdog > 0
-                        && now - lastPingNanos >= pingIntervalNanos
-                        && isAlive(pingIntervalNanos)) {
-                    systemd.alive();
-                    lastPingNanos = now;
-                }
-            }
-        } catch (InterruptedException e) {
-            log.debug("stopped reporting status to systemd");
+        systemd.status(text.get());
+        if (ready
+                && watchdog > 0
+                && nowNanos - lastPingNanos >= pingIntervalNanos
+                && isAlive(pingIntervalNanos)) {
+            systemd.alive();
+            lastPingNanos = nowNanos;
         }
+        return watchdog == 0
+                ? STATUS_INTERVAL
+                : Duration.ofNanos(Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6));
     }
 
     private boolean isAlive(long timeoutNanos) {

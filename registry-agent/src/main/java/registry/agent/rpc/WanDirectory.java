@@ -21,6 +21,8 @@ import registry.api.Member;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcProtocols;
@@ -49,7 +51,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     /** The time after startup by which all running servers are expected to be discovered. */
     static final long DISCOVERY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-    private final long startNanos = System.nanoTime();
+    private final long startNanos = Clock.PLATFORM.nanos();
     private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofHours(1));
     private final AgentConfig config;
     private final @Nullable TransportTls tls;
@@ -62,8 +64,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private final Map<String, String> datacenterByAddress = new ConcurrentHashMap<>();
 
     private final Map<String, RemoteDatacenterClient> clients = new ConcurrentHashMap<>();
-    private final Thread resolver =
-            Thread.ofVirtual().name("wan-resolver").unstarted(this::resolveAll);
+    private final Loop resolver = new Loop("wan-resolver", Clock.PLATFORM, this::resolveAll);
 
     /**
      * Creates an empty directory.
@@ -101,38 +102,31 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * Resolves the configured names periodically, because their DNS records may change, and dials
      * the addresses that have no responsive connection.
      */
-    private void resolveAll() {
-        try {
-            while (true) {
-                Set<String> resolved = new HashSet<>();
-                boolean complete = true;
-                for (String name : config.wan().servers()) {
-                    complete &= resolve(name, resolved);
-                }
-                for (String address : resolved) {
-                    if (clients.values().stream()
-                            .noneMatch(servers -> servers.isResponsive(address))) {
-                        discoveryDialers.computeIfAbsent(address, this::startDiscovery);
-                    }
-                    if (System.nanoTime() - startNanos > DISCOVERY_TIMEOUT_NANOS
-                            && !datacenterByAddress.containsKey(address)
-                            && warningLimiter.allows(address)) {
-                        LOG.warn(
-                                "retry_join_wan server has not responded since startup: address={}",
-                                address);
-                    }
-                }
-                if (complete) {
-                    datacenterByAddress.keySet().retainAll(resolved);
-                    discoveryDialers.keySet().stream()
-                            .filter(address -> !resolved.contains(address))
-                            .forEach(this::stopDiscovery);
-                }
-                Thread.sleep(config.wan().interval());
-            }
-        } catch (InterruptedException closed) {
-            // close() interrupts this thread to stop it.
+    private Duration resolveAll(long nowNanos) {
+        Set<String> resolved = new HashSet<>();
+        boolean complete = true;
+        for (String name : config.wan().servers()) {
+            complete &= resolve(name, resolved);
         }
+        for (String address : resolved) {
+            if (clients.values().stream().noneMatch(servers -> servers.isResponsive(address))) {
+                discoveryDialers.computeIfAbsent(address, this::startDiscovery);
+            }
+            if (nowNanos - startNanos > DISCOVERY_TIMEOUT_NANOS
+                    && !datacenterByAddress.containsKey(address)
+                    && warningLimiter.allows(address)) {
+                LOG.warn(
+                        "retry_join_wan server has not responded since startup: address={}",
+                        address);
+            }
+        }
+        if (complete) {
+            datacenterByAddress.keySet().retainAll(resolved);
+            discoveryDialers.keySet().stream()
+                    .filter(address -> !resolved.contains(address))
+                    .forEach(this::stopDiscovery);
+        }
+        return config.wan().interval();
     }
 
     /** Adds the RPC addresses of a name to the set. Returns false if DNS resolution fails. */
@@ -234,7 +228,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      */
     @Override
     public @Nullable ApiException discoveryError() {
-        boolean isStarting = System.nanoTime() - startNanos < DISCOVERY_TIMEOUT_NANOS;
+        boolean isStarting = Clock.PLATFORM.nanos() - startNanos < DISCOVERY_TIMEOUT_NANOS;
         boolean isComplete =
                 !datacenterByAddress.isEmpty()
                         && datacenterByAddress.keySet().containsAll(discoveryDialers.keySet());
@@ -274,7 +268,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     @Override
     public void close() {
-        resolver.interrupt();
+        resolver.close();
         transport.close();
         clients.values().forEach(RemoteDatacenterClient::close);
     }

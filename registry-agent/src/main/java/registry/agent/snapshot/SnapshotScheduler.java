@@ -3,7 +3,6 @@ package registry.agent.snapshot;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -12,6 +11,8 @@ import registry.agent.metrics.Metrics;
 import registry.api.ApiException;
 import registry.api.json.GoDuration;
 import registry.common.os.DurableFiles;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 
 /**
  * A background task that saves a snapshot whenever the newest one is at least one interval old.
@@ -31,8 +32,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private final Duration interval;
     private final Duration retryDelay;
     private final BooleanSupplier isOwner;
-    private final InstantSource clock;
-    private @Nullable Thread thread;
+    private final Clock clock;
+    private final Loop loop;
 
     private volatile @Nullable Instant lastSuccess;
     private volatile @Nullable Instant lastFailure;
@@ -49,32 +50,25 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             SnapshotStore.Source source,
             Duration interval,
             BooleanSupplier isOwner,
-            InstantSource clock) {
+            Clock clock) {
         this.store = store;
         this.source = source;
         this.interval = interval;
         this.retryDelay = interval.compareTo(MAX_RETRY_DELAY) < 0 ? interval : MAX_RETRY_DELAY;
         this.isOwner = isOwner;
         this.clock = clock;
+        this.loop = new Loop("snapshot-agent", clock, _ -> poll());
     }
 
     public void start() {
-        // Use a platform thread, because this task blocks on disk I/O (see DiskIo).
-        thread = Thread.ofPlatform().daemon().name("snapshot-agent").start(this::run);
+        loop.start();
     }
 
-    private void run() {
-        Duration pollInterval = interval.compareTo(POLL_INTERVAL) < 0 ? interval : POLL_INTERVAL;
-        try {
-            while (true) {
-                if (isOwner.getAsBoolean()) {
-                    saveIfDue();
-                }
-                Thread.sleep(pollInterval);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+    private Duration poll() throws InterruptedException {
+        if (isOwner.getAsBoolean()) {
+            saveIfDue();
         }
+        return interval.compareTo(POLL_INTERVAL) < 0 ? interval : POLL_INTERVAL;
     }
 
     /**
@@ -84,7 +78,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
      *     failure
      */
     @Nullable String saveIfDue() throws InterruptedException {
-        Instant now = clock.instant();
+        Instant now = clock.now();
         try {
             if (!checkDue(now)) {
                 return null;
@@ -157,11 +151,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     @Override
-    public void close() throws InterruptedException {
-        Thread running = thread;
-        if (running != null) {
-            running.interrupt();
-            running.join();
-        }
+    public void close() {
+        loop.close();
     }
 }

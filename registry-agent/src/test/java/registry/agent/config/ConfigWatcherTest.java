@@ -1,6 +1,5 @@
 package registry.agent.config;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -9,15 +8,16 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.common.task.VirtualClock;
 
 class ConfigWatcherTest {
     @TempDir private Path directory;
-    private final Semaphore changes = new Semaphore(0);
+    private final VirtualClock clock = new VirtualClock();
+    private int changes;
     @AutoClose private ConfigWatcher watcher;
 
     /** Creates the symbolic links that Kubernetes uses to mount a ConfigMap. */
@@ -29,37 +29,39 @@ class ConfigWatcherTest {
         }
         Files.createSymbolicLink(directory.resolve("..data"), Path.of("..one"));
         Files.createSymbolicLink(directory.resolve("web.json"), Path.of("..data/web.json"));
-        watcher = new ConfigWatcher(List.of(directory.toString()), Duration.ofMillis(10));
+        watcher = new ConfigWatcher(List.of(directory.toString()), clock, () -> changes++);
     }
 
     @Test
     void detectsChangeMadeBeforeStart() throws Exception {
         Files.writeString(directory.resolve("a.json"), "{}");
-        watcher.start(changes::release);
-        awaitChange();
+        watcher.start();
+        assertOneChangeReported();
     }
 
     @Test
     void detectsCreatedModifiedAndDeletedFiles() throws Exception {
-        watcher.start(changes::release);
+        watcher.start();
         Path file = directory.resolve("a.json");
         Files.writeString(file, "{}");
-        awaitChange();
+        assertOneChangeReported();
         Files.writeString(file, "{ }");
-        awaitChange();
+        assertOneChangeReported();
         Files.delete(file);
-        awaitChange();
+        assertOneChangeReported();
     }
 
     @Test
     void detectsChangedSymlinkTarget() throws Exception {
-        watcher.start(changes::release);
+        watcher.start();
         Path link = Files.createSymbolicLink(directory.resolve("..new"), Path.of("..two"));
         Files.move(link, directory.resolve("..data"), StandardCopyOption.ATOMIC_MOVE);
-        awaitChange();
+        assertOneChangeReported();
     }
 
-    private void awaitChange() throws InterruptedException {
-        assertThat(changes.tryAcquire(30, SECONDS)).isTrue();
+    private void assertOneChangeReported() {
+        clock.advance(Duration.ofSeconds(10));
+        assertThat(changes).isOne();
+        changes = 0;
     }
 }

@@ -7,11 +7,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
-import java.time.ZoneOffset;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -19,29 +16,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.AgentConfig.LogFile;
+import registry.common.task.VirtualClock;
 
 class RotatingFileTest {
     private static final Duration DAY = Duration.ofDays(1);
 
     @TempDir private Path directory;
-    private Instant now = Instant.now();
-    private final Clock clock =
-            new Clock() {
-                @Override
-                public Instant instant() {
-                    return now;
-                }
+    private final VirtualClock clock = new VirtualClock();
 
-                @Override
-                public ZoneId getZone() {
-                    return ZoneOffset.UTC;
-                }
-
-                @Override
-                public Clock withZone(ZoneId zone) {
-                    return this;
-                }
-            };
+    RotatingFileTest() {
+        clock.setNow(Instant.now());
+    }
 
     @ParameterizedTest
     @CsvSource({
@@ -76,7 +61,7 @@ class RotatingFileTest {
         var config = new LogFile(directory.resolve("a.txt").toString(), 0, DAY, 0);
         log(config, "old");
         log(config, "still the same");
-        now = Instant.now().plus(DAY);
+        clock.setNow(Instant.now().plus(DAY));
         log(config, "new");
         assertThat(names()).hasSize(2);
         assertThat(directory.resolve(names().getFirst())).hasContent("old\nstill the same");

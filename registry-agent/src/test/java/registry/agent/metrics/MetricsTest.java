@@ -11,15 +11,16 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
 import registry.agent.metrics.Metrics.Report;
 import registry.api.ApiException;
 import registry.common.net.HostPort;
+import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -32,16 +33,18 @@ class MetricsTest {
     private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, "id");
 
     /**
-     * The simulated time in epoch milliseconds. It starts at 2026-11-22 12:00:40 UTC to match the
-     * recorded Consul responses.
+     * The simulated time. It starts at 2026-11-22 12:00:40 UTC to match the recorded Consul
+     * responses.
      */
-    private final AtomicLong millis = new AtomicLong(1_795_348_840_000L);
+    private final VirtualClock clock = new VirtualClock();
+
+    MetricsTest() {
+        clock.setNow(Instant.ofEpochMilli(1_795_348_840_000L));
+    }
 
     private Metrics metrics(Telemetry telemetry) {
         return new Metrics(
-                telemetry,
-                List.of(sink -> sink.put("runtime.alloc_bytes", 5, "pool", "a")),
-                millis::get);
+                telemetry, List.of(sink -> sink.put("runtime.alloc_bytes", 5, "pool", "a")), clock);
     }
 
     private static Telemetry plain() {
@@ -74,7 +77,7 @@ class MetricsTest {
             for (int i = 0; i < 1024; i++) {
                 metrics.sample("api.http").add(i);
             }
-            millis.addAndGet(10_000);
+            clock.advance(Duration.ofMillis(10_000));
 
             try (var sender = new StatsdReporter(metrics, telemetry)) {
                 sender.send();
@@ -110,7 +113,7 @@ class MetricsTest {
         metrics.counter("rpc.query").count();
         // No interval has completed yet, so the current one is reported.
         assertThat(metrics.report().samples().getFirst().count()).isEqualTo(3);
-        millis.addAndGet(10_000);
+        clock.advance(Duration.ofMillis(10_000));
         applied.add(100);
         Report finished = metrics.report();
         assertThat(finished.timestamp()).isEqualTo("2026-11-22 12:00:40 +0000 UTC");
@@ -127,7 +130,7 @@ class MetricsTest {
         assertThat(shown.max()).isEqualTo(6);
         assertThat(shown.mean()).isEqualTo(3);
         assertThat(shown.stddev()).isCloseTo(Math.sqrt(7), within(1e-9));
-        millis.addAndGet(20_000);
+        clock.advance(Duration.ofMillis(20_000));
         assertThat(metrics.report().samples()).isEmpty();
     }
 
@@ -201,11 +204,11 @@ class MetricsTest {
                         consul_kvs_apply_sum 5050
                         consul_kvs_apply_count 100
                         """);
-        millis.addAndGet(30_000);
+        clock.advance(Duration.ofMillis(30_000));
         assertThat(metrics.prometheus())
                 .contains(
                         "consul_kvs_apply{quantile=\"0.5\"} NaN\n", "consul_kvs_apply_count 100\n");
-        millis.addAndGet(31_000);
+        clock.advance(Duration.ofMillis(31_000));
         assertThat(metrics.prometheus())
                 .doesNotContain("kvs_apply")
                 .contains("consul_rpc_query 2\n");

@@ -2,12 +2,13 @@ package registry.agent.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.concurrent.atomic.AtomicLong;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import registry.common.task.VirtualClock;
 
 class SeriesTest {
-    private final AtomicLong millis = new AtomicLong(1_795_348_840_000L);
-    private final Series series = new Series(millis::get, true);
+    private final VirtualClock clock = new VirtualClock();
+    private final Series series = new Series(clock, true);
 
     @Test
     void reportsStallAfterBurstOfFastRequests() {
@@ -21,7 +22,7 @@ class SeriesTest {
     @Test
     void dropsValuesAfterTenSeconds() {
         add(5, 1060);
-        millis.addAndGet(10_001);
+        clock.advance(Duration.ofMillis(10_001));
 
         assertThat(series.quantiles(0.99)[0]).isNaN();
         assertThat(series.sample(256)).isEmpty();
@@ -30,7 +31,7 @@ class SeriesTest {
     @Test
     void dropsOldValuesAfterClockIsSetBack() {
         add(5, 1060);
-        millis.addAndGet(-3_600_000);
+        clock.setNow(clock.now().minusSeconds(3_600));
         add(11_000, 8);
 
         assertThat(series.quantiles(1)).containsExactly(8);
@@ -42,7 +43,7 @@ class SeriesTest {
      */
     private void add(int count, double value) {
         for (int i = 0; i < count; i++) {
-            millis.incrementAndGet();
+            clock.advance(Duration.ofMillis(1));
             series.add(value);
         }
     }

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.agent.config.SnapshotAgentConfig;
+import registry.common.task.VirtualClock;
 import registry.server.fsm.Fsm;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
@@ -33,13 +34,14 @@ class SnapshotSchedulerTest {
 
     @TempDir private Path dir;
 
-    private Instant now = START;
+    private final VirtualClock clock = new VirtualClock();
     private byte[] archive = {};
     private @Nullable IOException failure;
     private boolean isOwner = true;
 
     @BeforeEach
     void createArchive() throws IOException {
+        clock.setNow(START);
         var out = new ByteArrayOutputStream();
         SnapshotArchive.write(
                 new ArchiveInfo("1-7-0", 7, 1, SnapshotArchive.VERSION, "dc1", "n1"),
@@ -66,14 +68,14 @@ class SnapshotSchedulerTest {
                 },
                 HOUR,
                 () -> isOwner,
-                () -> now);
+                clock);
     }
 
     /** Saves the given number of snapshots, one hour apart. */
     private void save(SnapshotScheduler scheduler, int times) throws InterruptedException {
         for (int i = 0; i < times; i++) {
             assertThat(scheduler.saveIfDue()).isEmpty();
-            now = now.plus(HOUR);
+            clock.setNow(clock.now().plus(HOUR));
         }
     }
 
@@ -92,11 +94,11 @@ class SnapshotSchedulerTest {
         var scheduler = scheduler(store(30, dir, ""));
         assertThat(scheduler.saveIfDue()).isEmpty();
         assertThat(scheduler.saveIfDue()).isNull();
-        now = now.plus(HOUR).minusSeconds(1);
+        clock.setNow(clock.now().plus(HOUR).minusSeconds(1));
         assertThat(scheduler.saveIfDue()).isNull();
         // A new scheduler, such as one created after a restart, continues the same schedule.
         assertThat(scheduler(store(30, dir, "")).saveIfDue()).isNull();
-        now = now.plusSeconds(1);
+        clock.setNow(clock.now().plusSeconds(1));
         assertThat(scheduler(store(30, dir, "")).saveIfDue()).isEmpty();
         assertThat(scheduler.saveIfDue()).isNull();
         assertThat(files()).containsExactly(name(START), name(START.plus(HOUR)));
@@ -127,13 +129,13 @@ class SnapshotSchedulerTest {
         failure = new IOException("No space left on device");
         assertThat(scheduler.saveIfDue()).isEqualTo("No space left on device");
         assertThat(scheduler.saveIfDue()).isNull();
-        now = now.plusSeconds(60);
+        clock.setNow(clock.now().plusSeconds(60));
         assertThat(scheduler.saveIfDue()).isEqualTo("No space left on device");
         assertThat(files()).containsExactly(name(START));
         failure = null;
-        now = now.plusSeconds(60);
+        clock.setNow(clock.now().plusSeconds(60));
         assertThat(scheduler.saveIfDue()).isEmpty();
-        assertThat(files()).containsExactly(name(now));
+        assertThat(files()).containsExactly(name(clock.now()));
     }
 
     @Test
@@ -149,7 +151,7 @@ class SnapshotSchedulerTest {
     void deletesAbandonedPartialFileAfterOneHour() throws Exception {
         Path left = Files.write(dir.resolve("consul-1.snap.partial"), new byte[] {1});
         var scheduler = scheduler(store(1, dir, ""));
-        now = Files.getLastModifiedTime(left).toInstant().plusSeconds(60);
+        clock.setNow(Files.getLastModifiedTime(left).toInstant().plusSeconds(60));
         save(scheduler, 1);
         assertThat(left).exists();
         save(scheduler, 1);
@@ -159,11 +161,12 @@ class SnapshotSchedulerTest {
     @Test
     void passesSnapshotToCommandAndDeletesLocalCopy() throws Exception {
         Path copy = dir.resolve("away");
-        store(1, null, "cp \"$SNAPSHOT_FILE\" " + copy).save(out -> out.write(archive), now);
+        store(1, null, "cp \"$SNAPSHOT_FILE\" " + copy)
+                .save(out -> out.write(archive), clock.now());
         assertThat(copy).hasBinaryContent(archive);
         assertThat(dir.resolve("scratch")).isEmptyDirectory();
         SnapshotStore failing = store(1, null, "echo no bucket; exit 3");
-        assertThatThrownBy(() -> failing.save(out -> out.write(archive), now))
+        assertThatThrownBy(() -> failing.save(out -> out.write(archive), clock.now()))
                 .hasMessage("snapshot command failed: no bucket");
     }
 

@@ -6,6 +6,7 @@ import java.lang.management.MemoryPoolMXBean;
 import java.util.Comparator;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import registry.common.task.Clock;
 
 /**
  * Measures the live data in the heap. The value is exact only right after a full collection. At
@@ -30,13 +31,13 @@ public final class HeapMonitor {
                     () -> JVM.totalMemory() - JVM.freeMemory(),
                     Pool::read,
                     System::gc,
-                    System::nanoTime);
+                    Clock.SYSTEM);
 
     private final long max;
     private final LongSupplier used;
     private final Supplier<OldGenUsage> old;
     private final Runnable collection;
-    private final LongSupplier nanoTime;
+    private final Clock clock;
 
     @GuardedBy("this")
     private long nextCollectionNanos;
@@ -52,13 +53,13 @@ public final class HeapMonitor {
             LongSupplier used,
             Supplier<OldGenUsage> old,
             Runnable collection,
-            LongSupplier nanoTime) {
+            Clock clock) {
         this.max = max;
         this.used = used;
         this.old = old;
         this.collection = collection;
-        this.nanoTime = nanoTime;
-        this.nextCollectionNanos = nanoTime.getAsLong();
+        this.clock = clock;
+        this.nextCollectionNanos = clock.nanos();
     }
 
     public static HeapMonitor ofProcess() {
@@ -110,11 +111,11 @@ public final class HeapMonitor {
         boolean uncertain =
                 now.live <= limit
                         ? now.used > limit && now.used - now.live > max / 16
-                        : nanoTime.getAsLong() - nextCollectionNanos >= 0;
+                        : clock.nanos() - nextCollectionNanos >= 0;
         if (uncertain) {
-            long start = nanoTime.getAsLong();
+            long start = clock.nanos();
             collection.run();
-            long end = nanoTime.getAsLong();
+            long end = clock.nanos();
             // Spend at most 2% of the time on collections while the heap stays full.
             nextCollectionNanos = end + 50 * (end - start);
             now = old.get();

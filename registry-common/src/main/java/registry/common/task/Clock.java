@@ -9,7 +9,13 @@ import java.time.Instant;
  */
 public interface Clock {
     /** The system's clocks. One daemon thread, started on first use, fires all timers. */
-    Clock SYSTEM = new SystemClock();
+    Clock SYSTEM = SystemClock.withVirtualThreads();
+
+    /**
+     * Like {@link #SYSTEM}, but starts tasks on platform threads. It is for tasks that block on the
+     * disk or the system resolver, or that must run while all carrier threads are busy.
+     */
+    Clock PLATFORM = SystemClock.withPlatformThreads();
 
     /** A task that was scheduled with {@link #after}. */
     interface Timer {
@@ -26,12 +32,15 @@ public interface Clock {
     /** Returns the wall-clock time, for display and for timestamps that outlive this process. */
     Instant now();
 
+    /** Returns {@link #now} in milliseconds since the epoch. */
+    long millis();
+
     /**
      * Runs a task once after the delay. The task must not block, because all timers share one
      * thread.
      */
     Timer after(Duration delay, Runnable task);
 
-    /** Starts a task that may block, on a virtual thread with the given name. */
+    /** Starts a task that may block, on a thread with the given name. */
     void start(String name, Runnable task);
 }

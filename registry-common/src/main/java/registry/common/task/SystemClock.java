@@ -4,18 +4,40 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.function.BiConsumer;
 import org.slf4j.LoggerFactory;
 
-/** The implementation of {@link Clock#SYSTEM}. */
+/** The implementation of {@link Clock#SYSTEM} and {@link Clock#PLATFORM}. */
 final class SystemClock implements Clock {
-    private final ScheduledThreadPoolExecutor timers =
+    private static final ScheduledThreadPoolExecutor TIMERS =
             new ScheduledThreadPoolExecutor(
                     1, Thread.ofPlatform().name("timers").daemon().factory());
 
-    SystemClock() {
-        timers.setRemoveOnCancelPolicy(true);
+    static {
+        TIMERS.setRemoveOnCancelPolicy(true);
+    }
+
+    private final BiConsumer<String, Runnable> threads;
+
+    private SystemClock(BiConsumer<String, Runnable> threads) {
+        this.threads = threads;
+    }
+
+    static Clock withVirtualThreads() {
+        return new SystemClock((name, task) -> Thread.ofVirtual().name(name).start(task));
+    }
+
+    static Clock withPlatformThreads() {
+        Executor pool = Executors.newCachedThreadPool(Thread.ofPlatform().daemon().factory());
+        return new SystemClock((name, task) ->
+                pool.execute(() -> {
+                    Thread.currentThread().setName(name);
+                    task.run();
+                }));
     }
 
     @Override
@@ -29,16 +51,21 @@ final class SystemClock implements Clock {
     }
 
     @Override
+    public long millis() {
+        return System.currentTimeMillis();
+    }
+
+    @Override
     public Timer after(Duration delay, Runnable task) {
         ScheduledFuture<?> pending =
-                timers.schedule(
+                TIMERS.schedule(
                         () -> runAndLogFailure(task), NANOSECONDS.convert(delay), NANOSECONDS);
         return () -> pending.cancel(false);
     }
 
     @Override
     public void start(String name, Runnable task) {
-        Thread.ofVirtual().name(name).start(task);
+        threads.accept(name, task);
     }
 
     private static void runAndLogFailure(Runnable task) {

@@ -14,8 +14,6 @@ import org.jspecify.annotations.Nullable;
  * calling thread, so a run is deterministic. A task that blocks also blocks that call.
  */
 public final class VirtualClock implements Clock {
-    private static final Instant START = Instant.parse("2026-03-01T10:00:00Z");
-
     private record Task(long dueNanos, long sequence, Runnable action) {}
 
     @GuardedBy("this")
@@ -29,14 +27,29 @@ public final class VirtualClock implements Clock {
     @GuardedBy("this")
     private long nextSequence;
 
+    @GuardedBy("this")
+    private Instant start = Instant.parse("2026-03-01T10:00:00Z");
+
     @Override
     public synchronized long nanos() {
         return nanos;
     }
 
     @Override
-    public Instant now() {
-        return START.plusNanos(nanos());
+    public synchronized Instant now() {
+        return start.plusNanos(nanos);
+    }
+
+    @Override
+    public long millis() {
+        return now().toEpochMilli();
+    }
+
+    /**
+     * Sets the wall clock, as an operator can. The monotonic time and the timers are unaffected.
+     */
+    public synchronized void setNow(Instant now) {
+        start = now.minusNanos(nanos);
     }
 
     @Override

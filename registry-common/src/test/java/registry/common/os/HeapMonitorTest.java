@@ -2,7 +2,9 @@ package registry.common.os;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import registry.common.task.VirtualClock;
 
 /** Tests {@code HeapMonitor} with a simulated heap whose old generation holds at most 160 bytes. */
 class HeapMonitorTest {
@@ -12,7 +14,7 @@ class HeapMonitorTest {
     private long live;
     private long collected;
     private int collections;
-    private long nanos;
+    private final VirtualClock clock = new VirtualClock();
 
     private final HeapMonitor heap =
             new HeapMonitor(
@@ -23,9 +25,9 @@ class HeapMonitorTest {
                         collections++;
                         used = live;
                         collected = live;
-                        nanos += 10;
+                        clock.advance(Duration.ofNanos(10));
                     },
-                    () -> nanos);
+                    clock);
 
     @Test
     void doesNotCountGarbageAsUsage() {
@@ -60,9 +62,9 @@ class HeapMonitorTest {
         assertThat(heap.checkExceeds(LIMIT)).isTrue();
         // Simulate the deletion of data.
         live = 20;
-        nanos += 499;
+        clock.advance(Duration.ofNanos(499));
         assertThat(heap.checkExceeds(LIMIT)).isTrue();
-        nanos++;
+        clock.advance(Duration.ofNanos(1));
         assertThat(heap.checkExceeds(LIMIT)).isFalse();
         assertThat(collections).isEqualTo(2);
     }

@@ -1,7 +1,6 @@
 package registry.server.acl;
 
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -112,7 +111,7 @@ public final class AclFeature implements Feature {
                         server.store(),
                         server.internalProposer(),
                         server.consensus()::isReadyLeader,
-                        InstantSource.system());
+                        server.clock());
     }
 
     /** Returns the server's replicator, or null unless this is a secondary datacenter. */

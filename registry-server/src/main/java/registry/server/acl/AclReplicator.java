@@ -3,7 +3,6 @@ package registry.server.acl;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +16,8 @@ import registry.api.HealthSummary.Finding;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
 import registry.api.json.Json;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.server.rpc.Proposer;
@@ -58,8 +59,8 @@ public final class AclReplicator implements AutoCloseable {
     private final StateStore store;
     private final Proposer proposer;
     private final BooleanSupplier isLeader;
-    private final InstantSource clock;
-    private final Thread thread = Thread.ofVirtual().name("acl-replicator").unstarted(this::run);
+    private final Clock clock;
+    private final Loop loop;
 
     @GuardedBy("this")
     private long index;
@@ -91,7 +92,7 @@ public final class AclReplicator implements AutoCloseable {
 
     /**
      * The local ACL index at the last full comparison with the primary datacenter, or -1 to force a
-     * new comparison. Confined to {@link #thread}.
+     * new comparison. Confined to {@link #loop}.
      */
     private long lastComparedIndex = -1;
 
@@ -100,42 +101,40 @@ public final class AclReplicator implements AutoCloseable {
             StateStore store,
             Proposer proposer,
             BooleanSupplier isLeader,
-            InstantSource clock) {
+            Clock clock) {
         this.primary = primary;
         this.store = store;
         this.proposer = proposer;
         this.isLeader = isLeader;
         this.clock = clock;
         this.leaderSince = now();
-        thread.start();
+        loop = new Loop("acl-replicator", clock, _ -> step());
+        loop.start();
     }
 
-    private void run() {
+    private Duration step() throws InterruptedException {
+        if (!checkLeading()) {
+            lastComparedIndex = -1;
+            return RETRY_DELAY;
+        }
         try {
-            while (true) {
-                if (!checkLeading()) {
-                    lastComparedIndex = -1;
-                    Thread.sleep(RETRY_DELAY);
-                    continue;
-                }
-                try {
-                    replicateOnce();
-                } catch (ApiException e) {
-                    boolean isDenied = e.kind() == ApiException.Kind.FORBIDDEN;
-                    recordFailure(
-                            (isDenied
-                                            ? "the primary datacenter rejected the token in acl.tokens.replication: "
-                                            : "")
-                                    + e.text());
-                    Thread.sleep(RETRY_DELAY);
-                } catch (RuntimeException e) {
-                    log.error("ACL replication failed unexpectedly", e);
-                    recordFailure(e.toString());
-                    Thread.sleep(QUERY_WAIT_TIME);
-                }
+            replicateOnce();
+            return Duration.ZERO;
+        } catch (RuntimeException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
             }
-        } catch (InterruptedException closed) {
-            // close() interrupts this thread to stop it.
+            if (e instanceof ApiException failure) {
+                String prefix =
+                        failure.kind() == ApiException.Kind.FORBIDDEN
+                                ? "the primary datacenter rejected the token in acl.tokens.replication: "
+                                : "";
+                recordFailure(prefix + failure.text());
+                return RETRY_DELAY;
+            }
+            log.error("ACL replication failed unexpectedly", e);
+            recordFailure(e.toString());
+            return QUERY_WAIT_TIME;
         }
     }
 
@@ -253,7 +252,7 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private Instant now() {
-        return clock.instant().truncatedTo(ChronoUnit.SECONDS);
+        return clock.now().truncatedTo(ChronoUnit.SECONDS);
     }
 
     synchronized AclReplication status() {
@@ -267,7 +266,7 @@ public final class AclReplicator implements AutoCloseable {
                 index,
                 index,
                 lastSuccess,
-                lagStart().until(clock.instant()).toSeconds(),
+                lagStart().until(clock.now()).toSeconds(),
                 lastError,
                 error,
                 conflicts);
@@ -280,7 +279,7 @@ public final class AclReplicator implements AutoCloseable {
     public synchronized List<Finding> findings() {
         if (error.isEmpty()
                 || !checkLeading()
-                || lagStart().isAfter(clock.instant().minus(FAILURE_REPORT_DELAY))) {
+                || lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {
             return List.of();
         }
         String text =
@@ -322,11 +321,11 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private synchronized void awaitReplication(long targetIndex) {
-        long deadlineNanos = System.nanoTime() + REPLICATION_WAIT_TIMEOUT_NANOS;
+        long deadlineNanos = clock.nanos() + REPLICATION_WAIT_TIMEOUT_NANOS;
         try {
             for (long remainingNanos = REPLICATION_WAIT_TIMEOUT_NANOS;
                     index < targetIndex && remainingNanos > 0;
-                    remainingNanos = deadlineNanos - System.nanoTime()) {
+                    remainingNanos = deadlineNanos - clock.nanos()) {
                 TimeUnit.NANOSECONDS.timedWait(this, remainingNanos);
             }
         } catch (InterruptedException e) {
@@ -336,6 +335,6 @@ public final class AclReplicator implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.interrupt();
+        loop.close();
     }
 }

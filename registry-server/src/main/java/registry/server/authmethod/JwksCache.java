@@ -24,7 +24,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
@@ -33,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.common.task.Clock;
 import registry.common.tls.CipherSuites;
 
 /**
@@ -62,7 +62,7 @@ final class JwksCache {
     private record Fetched(List<JWK> keys, long nanos) {}
 
     private final AuthMethod method;
-    private final LongSupplier nanoTime;
+    private final Clock clock;
     private final Semaphore waitingLogins = new Semaphore(MAX_WAITING_LOGINS);
     private final ReentrantLock fetchLock = new ReentrantLock();
     private volatile @Nullable Fetched fetched;
@@ -70,10 +70,10 @@ final class JwksCache {
     /** The time at which the last fetch ended. Guarded by {@link #fetchLock}. */
     private long lastAttemptNanos;
 
-    JwksCache(AuthMethod method, LongSupplier nanoTime) {
+    JwksCache(AuthMethod method, Clock clock) {
         this.method = method;
-        this.nanoTime = nanoTime;
-        lastAttemptNanos = nanoTime.getAsLong() - MIN_FETCH_INTERVAL.toNanos();
+        this.clock = clock;
+        lastAttemptNanos = clock.nanos() - MIN_FETCH_INTERVAL.toNanos();
     }
 
     /**
@@ -127,9 +127,7 @@ final class JwksCache {
     /** Returns the cached keys if they are younger than {@code age}, and otherwise null. */
     private @Nullable Fetched younger(Duration age) {
         Fetched current = fetched;
-        return current != null && nanoTime.getAsLong() - current.nanos() < age.toNanos()
-                ? current
-                : null;
+        return current != null && clock.nanos() - current.nanos() < age.toNanos() ? current : null;
     }
 
     private void awaitFetch() throws InterruptedException {
@@ -151,11 +149,11 @@ final class JwksCache {
     }
 
     private void fetchIfDue() throws InterruptedException {
-        if (nanoTime.getAsLong() - lastAttemptNanos < MIN_FETCH_INTERVAL.toNanos()) {
+        if (clock.nanos() - lastAttemptNanos < MIN_FETCH_INTERVAL.toNanos()) {
             return;
         }
         try {
-            fetched = new Fetched(JWKSet.parse(download()).getKeys(), nanoTime.getAsLong());
+            fetched = new Fetched(JWKSet.parse(download()).getKeys(), clock.nanos());
         } catch (IOException
                 | GeneralSecurityException
                 | ParseException
@@ -168,7 +166,7 @@ final class JwksCache {
                     method.config().jwksUrl(),
                     e.toString());
         } finally {
-            lastAttemptNanos = nanoTime.getAsLong();
+            lastAttemptNanos = clock.nanos();
         }
     }
 

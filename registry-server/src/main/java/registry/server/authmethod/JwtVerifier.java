@@ -11,10 +11,10 @@ import java.text.ParseException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.common.task.Clock;
 import registry.common.util.Sha256;
 
 /**
@@ -38,9 +38,9 @@ final class JwtVerifier {
     private final List<PublicKey> staticKeys = new ArrayList<>();
     private final @Nullable JwksCache jwks;
 
-    JwtVerifier(AuthMethod method, LongSupplier nanoTime) {
+    JwtVerifier(AuthMethod method, Clock clock) {
         config = method.config();
-        jwks = config.jwksUrl().isEmpty() ? null : new JwksCache(method, nanoTime);
+        jwks = config.jwksUrl().isEmpty() ? null : new JwksCache(method, clock);
         for (String pem : config.publicKeys()) {
             try {
                 staticKeys.add(PemParser.publicKey(pem));

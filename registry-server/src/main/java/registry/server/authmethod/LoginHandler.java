@@ -104,7 +104,7 @@ final class LoginHandler {
                         (_, cached) ->
                                 cached != null && cached.config().equals(method.config())
                                         ? cached
-                                        : new JwtVerifier(method, server.nanoTime())));
+                                        : new JwtVerifier(method, server.clock())));
     }
 
     private AuthMethodOp.Login command(

@@ -1,6 +1,5 @@
 package registry.server.autopilot;
 
-import java.time.InstantSource;
 import java.util.List;
 import registry.server.feature.CommandType;
 import registry.server.feature.Feature;
@@ -39,6 +38,6 @@ public final class AutopilotFeature implements Feature {
                                         server.consensus(),
                                         server.members(),
                                         server.config().options().autopilot(),
-                                        InstantSource.system()));
+                                        server.clock()));
     }
 }

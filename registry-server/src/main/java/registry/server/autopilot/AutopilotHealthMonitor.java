@@ -3,7 +3,6 @@ package registry.server.autopilot;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -15,6 +14,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.AutopilotConfig;
 import registry.api.Node;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
 import registry.server.catalog.CatalogTable;
@@ -42,7 +42,7 @@ public final class AutopilotHealthMonitor {
     private final Consensus consensus;
     private final MembershipView members;
     private final AutopilotConfig initial;
-    private final InstantSource clock;
+    private final Clock clock;
 
     @GuardedBy("this")
     private final Map<String, Health> healthByRaftId = new HashMap<>();
@@ -60,7 +60,7 @@ public final class AutopilotHealthMonitor {
             Consensus consensus,
             MembershipView members,
             AutopilotConfig initial,
-            InstantSource clock) {
+            Clock clock) {
         this.store = store;
         this.consensus = consensus;
         this.members = members;
@@ -141,7 +141,7 @@ public final class AutopilotHealthMonitor {
         if (previous != null && previous.healthy() == healthy) {
             return previous.since();
         }
-        Instant now = previous == null && !healthy ? NEVER : clock.instant();
+        Instant now = previous == null && !healthy ? NEVER : clock.now();
         healthByRaftId.put(raftId, new Health(healthy, now));
         return now;
     }

@@ -5,7 +5,7 @@ import java.util.OptionalLong;
 import java.util.function.LongFunction;
 
 /**
- * A periodic task that runs only on the leader. All tasks share one thread.
+ * A periodic task that runs only on the leader. The tasks run one at a time.
  *
  * @param name the name of the task in log messages
  * @param run the body of the task. It receives the current term and returns the maximum delay until

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.rpc.membership.MembershipView;
 import registry.server.config.ServerConfig;
@@ -24,7 +25,6 @@ import registry.server.state.TableDef;
  *     those size limits do not apply
  * @param clusterTime returns the time for a new command in milliseconds; see {@link
  *     registry.server.state.State#time}
- * @param nanoTime the monotonic clock
  * @param tables the tables of all features
  * @param components the objects that several endpoints or tasks share
  */
@@ -37,7 +37,7 @@ public record ServerContext(
         Proposer requestProposer,
         Proposer internalProposer,
         LongSupplier clusterTime,
-        LongSupplier nanoTime,
+        Clock clock,
         List<TableDef<?>> tables,
         Components components) {
     /**

@@ -6,13 +6,13 @@ import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.json.UnknownFieldException;
 import registry.common.os.HeapMonitor;
+import registry.common.task.Clock;
 import registry.server.dedup.DedupOp;
 import registry.server.feature.TableSpec;
 import registry.server.kv.KvOp;
@@ -56,7 +56,7 @@ public final class Fsm implements StateMachine {
     private final StateStore store;
     private final StateCodec codec = new StateCodec(TABLES);
     private final HeapMonitor heap;
-    private final LongSupplier nanoTime;
+    private final Clock clock;
     private final Runnable roleChanged;
     private final Runnable stateReplaced;
     private final Consumer<String> halt;
@@ -78,14 +78,14 @@ public final class Fsm implements StateMachine {
      */
     public Fsm(
             StateStore store,
-            LongSupplier nanoTime,
+            Clock clock,
             Runnable roleChanged,
             Runnable stateReplaced,
             Consumer<String> halt,
             HeapMonitor heap) {
         this.heap = heap;
         this.store = store;
-        this.nanoTime = nanoTime;
+        this.clock = clock;
         this.roleChanged = roleChanged;
         this.stateReplaced = stateReplaced;
         this.halt = halt;
@@ -281,7 +281,7 @@ public final class Fsm implements StateMachine {
 
     @Override
     public void onLeadershipAcquired(long term) {
-        leadership = new Leadership(term, store.current().time(), nanoTime.getAsLong());
+        leadership = new Leadership(term, store.current().time(), clock.nanos());
         lastApplied = new Applied(store.current().index(), time());
         roleChanged.run();
     }
@@ -317,6 +317,6 @@ public final class Fsm implements StateMachine {
         Leadership current = leadership;
         return current == null
                 ? store.current().time()
-                : current.stateMillis + (nanoTime.getAsLong() - current.sinceNanos) / 1_000_000;
+                : current.stateMillis + (clock.nanos() - current.sinceNanos) / 1_000_000;
     }
 }

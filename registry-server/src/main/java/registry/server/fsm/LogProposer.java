@@ -3,8 +3,8 @@ package registry.server.fsm;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.function.LongSupplier;
 import registry.api.ApiException;
+import registry.common.task.Clock;
 import registry.server.dedup.DedupOp;
 import registry.server.raft.Consensus;
 import registry.server.raft.WriteTimeout;
@@ -18,12 +18,11 @@ import registry.server.upgrade.FeatureLevelGate;
  * results.
  *
  * @param fsm provides the cluster time of the commands
- * @param wallMillis the wall clock in epoch milliseconds. Commands use it to timestamp health
- *     changes.
+ * @param clock provides the wall-clock time, with which commands timestamp health changes
  */
-public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
-        implements Proposer {
-    private static final WriteTimeout TIMEOUT = new WriteTimeout(Duration.ofSeconds(30));
+public record LogProposer(Consensus consensus, Fsm fsm, Clock clock) implements Proposer {
+    private static final WriteTimeout TIMEOUT =
+            new WriteTimeout(Duration.ofSeconds(30), Clock.SYSTEM);
 
     @Override
     @SuppressWarnings("unchecked") // The state machine returns the result of the op.
@@ -62,7 +61,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     private CompletableFuture<Object> append(Op<?> op) {
-        return consensus.propose(CommandCodec.encode(op, fsm.time(), wallMillis.getAsLong()));
+        return consensus.propose(CommandCodec.encode(op, fsm.time(), clock.millis()));
     }
 
     private static Object await(CompletableFuture<Object> applied) {

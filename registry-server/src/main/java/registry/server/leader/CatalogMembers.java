@@ -6,12 +6,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.Node;
 import registry.common.limit.LogRateLimiter;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.Peer;
 import registry.server.acl.AclTables;
@@ -39,8 +39,7 @@ import registry.server.state.StateView;
  * </ol>
  *
  * <p>Rules 1 and 4 report a member as left or failed only after {@link #CONFIRMATION_DELAY}. The
- * delay gives the real member time to refute a forged record. Only the leader's thread calls {@link
- * #all}.
+ * delay gives the real member time to refute a forged record. Only leader tasks call {@link #all}.
  */
 public final class CatalogMembers implements MembershipView {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -52,12 +51,12 @@ public final class CatalogMembers implements MembershipView {
     private final StateStore store;
     private final ClusterMembers cluster;
     private final boolean aclEnabled;
-    private final LongSupplier nanoTime;
+    private final Clock clock;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
     /**
-     * The {@link System#nanoTime} at which each member began to conflict with the catalog, by
-     * member name.
+     * The {@link Clock#nanos} at which each member began to conflict with the catalog, by member
+     * name.
      */
     private Map<String, Long> conflictSince = Map.of();
 
@@ -66,12 +65,12 @@ public final class CatalogMembers implements MembershipView {
             StateStore store,
             Consensus consensus,
             boolean aclEnabled,
-            LongSupplier nanoTime) {
+            Clock clock) {
         this.gossip = gossip;
         this.store = store;
         this.cluster = new ClusterMembers(consensus);
         this.aclEnabled = aclEnabled;
-        this.nanoTime = nanoTime;
+        this.clock = clock;
     }
 
     /**
@@ -154,7 +153,7 @@ public final class CatalogMembers implements MembershipView {
      * STARTING}, which the reconciler ignores.
      */
     private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
-        long now = nanoTime.getAsLong();
+        long now = clock.nanos();
         long since = conflictSince.getOrDefault(member.name(), now);
         conflicts.put(member.name(), since);
         if (now - since < CONFIRMATION_DELAY.toNanos()) {

@@ -20,7 +20,7 @@ public final class MemberHealthFeature implements Feature {
                         server.store(),
                         server.consensus(),
                         config.acl().enabled(),
-                        server.nanoTime());
+                        server.clock());
         var reconciler =
                 new SerfHealthReconciler(
                         server.store(),
@@ -29,7 +29,7 @@ public final class MemberHealthFeature implements Feature {
                         members,
                         config.nodeName(),
                         config.reconnectTimeout(),
-                        server.nanoTime());
+                        server.clock());
         return List.of(new LeaderTask("members", term -> members.limitDelay(reconciler.run(term))));
     }
 }

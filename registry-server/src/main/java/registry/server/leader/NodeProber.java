@@ -5,9 +5,9 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.Node;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.state.Keys;
@@ -30,14 +30,14 @@ final class NodeProber {
     private static final int MAX_CONCURRENT_PROBES = 512;
 
     private final MembershipView members;
-    private final LongSupplier nanoTime;
+    private final Clock clock;
     private final Semaphore slots = new Semaphore(MAX_CONCURRENT_PROBES);
     private Map<String, Target> previousRound = new HashMap<>();
     private Map<String, Target> thisRound = new HashMap<>();
 
     /**
-     * The probe state of one node. Each timestamp is the value of {@link #nanoTime} at the start of
-     * a probe.
+     * The probe state of one node. Each timestamp is the value of {@link Clock#nanos} at the start
+     * of a probe.
      */
     private static final class Target {
         @Nullable CompletableFuture<ProbeResult> running;
@@ -54,9 +54,9 @@ final class NodeProber {
         }
     }
 
-    NodeProber(MembershipView members, LongSupplier nanoTime) {
+    NodeProber(MembershipView members, Clock clock) {
         this.members = members;
-        this.nanoTime = nanoTime;
+        this.clock = clock;
     }
 
     /**
@@ -112,7 +112,7 @@ final class NodeProber {
             target.lastResult = target.running.join();
             target.running = null;
         }
-        long now = nanoTime.getAsLong();
+        long now = clock.nanos();
         boolean isDue =
                 target.lastResult == null || now - target.lastStart >= PROBE_INTERVAL.toNanos();
         if (target.running == null && isDue) {

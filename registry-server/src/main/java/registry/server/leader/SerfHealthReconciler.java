@@ -11,7 +11,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +21,7 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.compat.ConsulVersion;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.server.acl.AclTables;
 import registry.server.acl.StateTokenResolver;
@@ -99,7 +99,7 @@ public final class SerfHealthReconciler {
     private final MembershipView members;
     private final String self;
     private final Duration reconnectTimeout;
-    private final LongSupplier nanoTime;
+    private final Clock clock;
     private final Map<String, Long> unknownSince = new HashMap<>();
 
     /**
@@ -135,18 +135,18 @@ public final class SerfHealthReconciler {
             MembershipView members,
             String self,
             Duration reconnectTimeout,
-            LongSupplier nanoTime) {
+            Clock clock) {
         this.store = store;
         this.catalog = catalog;
         this.members = members;
         this.self = Keys.fold(self);
         this.reconnectTimeout = reconnectTimeout;
-        this.nanoTime = nanoTime;
-        this.prober = new NodeProber(members, nanoTime);
+        this.clock = clock;
+        this.prober = new NodeProber(members, clock);
     }
 
     public Duration run(long term) {
-        long now = nanoTime.getAsLong();
+        long now = clock.nanos();
         if (term != lastTerm) {
             unknownSince.clear();
             failed.clear();

@@ -6,18 +6,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import registry.api.ApiException;
 import registry.api.json.GoDuration;
+import registry.common.task.Clock;
 
 /**
  * A timeout for writes that wait for the Raft log. This class is thread-safe.
  *
  * <p>A timed wait on a virtual thread schedules and cancels a timer, which costs about a tenth of
- * the CPU time of a small write. To avoid that cost, one thread checks all deadlines periodically
- * while any write is pending. That thread uses neither Raft's locks nor the disk. Timeouts
- * therefore fire even when Raft's own threads are blocked, for example by a stalled disk during a
- * voter change.
+ * the CPU time of a small write. To avoid that cost, one timer checks all deadlines periodically
+ * while any write is pending. That timer uses neither Raft's locks nor the disk. Timeouts therefore
+ * fire even when Raft's own threads are blocked, for example by a stalled disk during a voter
+ * change.
  */
 public final class WriteTimeout {
     /**
@@ -27,13 +27,15 @@ public final class WriteTimeout {
     private static final int CHECKS_PER_TIMEOUT = 30;
 
     private final Duration timeout;
+    private final Clock clock;
 
-    /** The deadlines of the pending writes, as {@link System#nanoTime} values. */
+    /** The deadlines of the pending writes, as {@link Clock#nanos} values. */
     private final Map<CompletableFuture<?>, Long> deadlines = new ConcurrentHashMap<>();
 
     private final AtomicBoolean checking = new AtomicBoolean();
 
-    public WriteTimeout(Duration timeout) {
+    public WriteTimeout(Duration timeout, Clock clock) {
+        this.clock = clock;
         this.timeout = timeout;
     }
 
@@ -47,34 +49,34 @@ public final class WriteTimeout {
     public <T> T await(CompletableFuture<T> proposal)
             throws ExecutionException, InterruptedException {
         CompletableFuture<T> result = proposal.copy();
-        deadlines.put(result, System.nanoTime() + timeout.toNanos());
+        deadlines.put(result, clock.nanos() + timeout.toNanos());
         try {
-            if (claimChecking()) {
-                Thread.ofVirtual().name("write-timeout").start(this::checkDeadlines);
-            }
+            scheduleCheck();
             return result.get();
         } finally {
             deadlines.remove(result);
         }
     }
 
-    private boolean claimChecking() {
-        return checking.compareAndSet(false, true);
+    private void scheduleCheck() {
+        if (checking.compareAndSet(false, true)) {
+            clock.after(timeout.dividedBy(CHECKS_PER_TIMEOUT), this::checkDeadlines);
+        }
     }
 
     private void checkDeadlines() {
-        do {
-            LockSupport.parkNanos(timeout.toNanos() / CHECKS_PER_TIMEOUT);
-            long now = System.nanoTime();
-            deadlines.forEach((result, deadline) -> {
-                if (now - deadline >= 0) {
-                    result.completeExceptionally(timedOut());
-                }
-            });
-            // Clear the flag before checking for pending writes. A write that arrives concurrently
-            // is then either noticed by this loop or starts a new checking thread.
-            checking.set(false);
-        } while (!deadlines.isEmpty() && claimChecking());
+        long now = clock.nanos();
+        deadlines.forEach((result, deadline) -> {
+            if (now - deadline >= 0) {
+                result.completeExceptionally(timedOut());
+            }
+        });
+        // Clear the flag before checking for pending writes. A write that arrives concurrently is
+        // then either noticed here or schedules the next check itself.
+        checking.set(false);
+        if (!deadlines.isEmpty()) {
+            scheduleCheck();
+        }
     }
 
     private ApiException timedOut() {

@@ -27,6 +27,7 @@ import registry.rpc.RpcTarget;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.rpc.acl.DefaultPolicy;
+import registry.server.TestClock;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
@@ -199,7 +200,13 @@ final class AclReplicatorTest {
         var isLeader = new AtomicBoolean(true);
         var now = new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
         var source = new PrimaryDatacenter("dc0", link, secret::get);
-        try (var replicator = new AclReplicator(source, store, proposer, isLeader::get, now::get)) {
+        try (var replicator =
+                new AclReplicator(
+                        source,
+                        store,
+                        proposer,
+                        isLeader::get,
+                        new TestClock(System::nanoTime, now::get))) {
             await().until(() -> replicator.status().lastSuccess().equals(now.get()));
             secret.set("");
             // Create a policy to wake the blocking query. The replicator then notices that its

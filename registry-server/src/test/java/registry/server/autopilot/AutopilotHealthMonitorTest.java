@@ -3,13 +3,13 @@ package registry.server.autopilot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AutopilotConfig;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.state.StateStore;
@@ -25,8 +25,7 @@ class AutopilotHealthMonitorTest {
     private final AutopilotHealthMonitor autopilot = autopilot(AutopilotConfig.DEFAULT);
 
     private AutopilotHealthMonitor autopilot(AutopilotConfig config) {
-        return new AutopilotHealthMonitor(
-                store, consensus, members, config, InstantSource.system());
+        return new AutopilotHealthMonitor(store, consensus, members, config, Clock.SYSTEM);
     }
 
     /** The leader must manage voters according to the most recently written configuration. */

@@ -9,11 +9,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import registry.api.KvWrite;
 import registry.common.os.HeapMonitor;
+import registry.common.task.Clock;
 import registry.rpc.ServerRequest;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
@@ -72,12 +72,12 @@ final class ServerIncarnation implements AutoCloseable {
         this.storage = new RaftStorage(store, config.dataDir(), config.nodeName());
         this.state = new StateStore(new StateWatches(BlockingQueries::wake));
         var responseCache = BlockingQueries.newCache();
-        var signals = new Semaphore(0);
+        this.leader = new LeaderLoop(Clock.SYSTEM);
         var fsm =
                 new Fsm(
                         state,
-                        System::nanoTime,
-                        signals::release,
+                        Clock.SYSTEM,
+                        leader::wake,
                         responseCache::clear,
                         line -> store.stop(4),
                         HeapMonitor.ofProcess());
@@ -93,13 +93,11 @@ final class ServerIncarnation implements AutoCloseable {
                         members,
                         false,
                         new RaftListener() {});
-        this.proposer = new LogProposer(consensus, fsm, System::currentTimeMillis);
+        this.proposer = new LogProposer(consensus, fsm, Clock.SYSTEM);
         var kv = new KvEndpoint(proposer, false);
         this.blockingReads =
                 new BlockingQueries(state, consensus, kv::get, responseCache, new OpenAccess());
-        this.leader =
-                new LeaderLoop(fsm::leadingTerm, signals, List.of(), blockingReads::leadershipLost);
-        leader.start();
+        leader.start(fsm::leadingTerm, List.of(), blockingReads::leadershipLost);
     }
 
     String raftId() {

@@ -7,15 +7,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
 import registry.common.os.HeapMonitor;
+import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 import registry.server.kv.KvOp;
 import registry.server.state.FeatureLevels;
@@ -26,7 +27,7 @@ import registry.server.state.StateWatches;
 import registry.server.state.TableDef;
 
 class FsmTest {
-    private final AtomicLong nanos = new AtomicLong();
+    private final VirtualClock clock = new VirtualClock();
     private final List<String> halted = new ArrayList<>();
     private final List<Thread> woken = new ArrayList<>();
     private final StateStore store = new StateStore(new StateWatches(woken::addAll));
@@ -82,8 +83,8 @@ class FsmTest {
                         () -> used,
                         () -> new HeapMonitor.OldGenUsage(used, used),
                         () -> {},
-                        () -> 0);
-        return new Fsm(store, nanos::get, () -> {}, () -> {}, halted::add, heap);
+                        clock);
+        return new Fsm(store, clock, () -> {}, () -> {}, halted::add, heap);
     }
 
     @Test
@@ -161,11 +162,11 @@ class FsmTest {
     @Test
     void leaderTimeContinuesFromStateTime() {
         fsm.apply(1, CommandCodec.encode(set("a"), 1000, 0));
-        nanos.set(5_000_000_000L);
+        clock.advance(Duration.ofSeconds(5));
         fsm.onLeadershipAcquired(2);
         assertThat(fsm.leadingTerm()).isEqualTo(2);
         assertThat(fsm.time()).isEqualTo(1000);
-        nanos.addAndGet(250_000_000L);
+        clock.advance(Duration.ofMillis(250));
         assertThat(fsm.time()).isEqualTo(1250);
         fsm.onLeadershipLost();
         assertThat(fsm.leadingTerm()).isZero();

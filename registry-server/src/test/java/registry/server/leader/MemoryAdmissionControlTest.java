@@ -17,6 +17,7 @@ import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
 import registry.common.os.HeapMonitor;
+import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
@@ -41,13 +42,19 @@ class MemoryAdmissionControlTest {
 
     private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
     private final Fsm fsm =
-            new Fsm(store, () -> 0, () -> {}, () -> {}, line -> {}, HeapMonitor.ofProcess());
+            new Fsm(
+                    store,
+                    new VirtualClock(),
+                    () -> {},
+                    () -> {},
+                    line -> {},
+                    HeapMonitor.ofProcess());
     private final LocalConsensus consensus = new LocalConsensus(fsm);
 
     private long live = 20 * MB;
     private final MemoryAdmissionControl limit =
             new MemoryAdmissionControl(
-                    new LogProposer(consensus, fsm, () -> 0),
+                    new LogProposer(consensus, fsm, new VirtualClock()),
                     store,
                     consensus,
                     new HeapMonitor(
@@ -55,7 +62,7 @@ class MemoryAdmissionControlTest {
                             () -> live,
                             () -> new HeapMonitor.OldGenUsage(live, live),
                             () -> {},
-                            () -> 0),
+                            new VirtualClock()),
                     Features.tables());
 
     private static Op<?> register(String json) {

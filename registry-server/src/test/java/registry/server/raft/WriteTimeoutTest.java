@@ -10,10 +10,11 @@ import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import registry.api.ApiException;
+import registry.common.task.Clock;
 
 @Timeout(60)
 class WriteTimeoutTest {
-    private final WriteTimeout longTimeout = new WriteTimeout(Duration.ofHours(1));
+    private final WriteTimeout longTimeout = new WriteTimeout(Duration.ofHours(1), Clock.SYSTEM);
 
     @Test
     void returnsResultOrFailureOfProposal() throws Exception {
@@ -30,13 +31,13 @@ class WriteTimeoutTest {
     }
 
     /**
-     * The thread that checks deadlines exits when no write is pending. A write that starts while
-     * this thread is exiting must still time out.
+     * The deadline checks stop when no write is pending. A write that starts during the last check
+     * must still time out.
      */
     @Test
     void timesOutEveryStalledWriteWithUnknownOutcome() {
         Duration duration = Duration.ofMillis(2);
-        var timeout = new WriteTimeout(duration);
+        var timeout = new WriteTimeout(duration, Clock.SYSTEM);
         for (int i = 0; i < 100; i++) {
             var stalled = new CompletableFuture<String>();
             long start = System.nanoTime();

@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.common.os.HeapMonitor;
+import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.RpcRoute;
@@ -41,7 +42,7 @@ class BlockingQueriesTest {
                 new LocalConsensus(
                         new Fsm(
                                 store,
-                                System::nanoTime,
+                                Clock.SYSTEM,
                                 () -> {},
                                 () -> {},
                                 line -> {},

@@ -31,6 +31,7 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.KvWrite;
 import registry.api.json.Json;
+import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
@@ -442,7 +443,8 @@ class RequestLimitsTest {
 
     /** Applies a command directly, bypassing the request limits. */
     private void replay(Op<?> op) {
-        new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0).propose(op);
+        new LogProposer(test.consensus, (Fsm) test.consensus.applier(), new VirtualClock())
+                .propose(op);
     }
 
     private State reloadedState() throws IOException {

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.concurrent.Callable;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.RemoteServer;
 import registry.rpc.RpcCodec;
@@ -51,7 +52,7 @@ public final class RpcFuzzer {
     private RpcFuzzer() {}
 
     public static void fuzzerInitialize() throws IOException {
-        new LogProposer(TEST.consensus, (Fsm) TEST.consensus.applier(), () -> 0)
+        new LogProposer(TEST.consensus, (Fsm) TEST.consensus.applier(), new VirtualClock())
                 .propose(AclRequestParser.initialize("root"));
         TEST.register(REGISTRATION);
         var snapshot = new ByteArrayOutputStream();

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import registry.common.task.VirtualClock;
 import registry.server.Corpus;
 import registry.server.TestServer;
 import registry.server.acl.AclRequestParser;
@@ -36,7 +37,9 @@ public final class SnapshotFuzzer {
             test.write("PUT /v1/session/create", "", Map.of("Node", "n", "Checks", List.of()));
             test.write(
                     "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "s")));
-            var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
+            var log =
+                    new LogProposer(
+                            test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
             log.propose(AclRequestParser.initialize("secret"));
             var snapshot = new ByteArrayOutputStream();
             test.consensus.applier().snapshot().writeTo(snapshot);

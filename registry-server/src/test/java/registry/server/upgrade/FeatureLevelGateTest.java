@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.json.SinceLevel;
 import registry.common.os.HeapMonitor;
+import registry.common.task.VirtualClock;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
@@ -57,7 +58,7 @@ class FeatureLevelGateTest {
     private final Fsm oldServer =
             new Fsm(
                     new StateStore(new StateWatches(_ -> {})),
-                    () -> 0,
+                    new VirtualClock(),
                     () -> {},
                     () -> {},
                     halted::add,
@@ -226,7 +227,7 @@ class FeatureLevelGateTest {
     @Test
     void olderServerStopsAtTheRaiseAndSaysWhy() {
         int level = Features.SUPPORTED_LEVEL + 1;
-        var oldLog = new LogProposer(consensus, oldServer, () -> 0);
+        var oldLog = new LogProposer(consensus, oldServer, new VirtualClock());
         assertThatThrownBy(() -> oldLog.propose(new FeatureLevelOp.Raise(level)))
                 .isInstanceOf(IllegalStateException.class);
         assertThat(halted)

@@ -3,7 +3,6 @@ package registry.server.health.summary;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -13,7 +12,6 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +20,8 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Finding;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.common.util.LruMap;
 import registry.rpc.ServerRequest;
 import registry.rpc.acl.Authorizer;
@@ -41,9 +41,9 @@ import registry.server.state.StateStore;
 /**
  * Serves the health summary and logs its changes.
  *
- * <p>A background thread runs once a second on every server and records when each voter went
- * missing from gossip. On the leader, it also records when each problem first appeared and logs
- * changes of the summary's message. While there is no leader, it logs the reason once a minute.
+ * <p>A background task runs once a second on every server and records when each voter went missing
+ * from gossip. On the leader, it also records when each problem first appeared and logs changes of
+ * the summary's message. While there is no leader, it logs the reason once a minute.
  */
 public final class HealthSummaryEndpoint implements AutoCloseable {
 
@@ -78,9 +78,15 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private final MembershipView members;
     private final AutopilotHealthMonitor autopilot;
     private final Supplier<List<Finding>> otherProblems;
-    private final InstantSource clock;
-    private final Thread thread =
-            Thread.ofVirtual().name("health-summary").unstarted(this::monitor);
+    private final Clock clock;
+    private final Loop loop;
+
+    // Only the loop uses these fields.
+    private String loggedMessage = "";
+    private String previousMessage = "";
+    private Instant lastNoLeaderLog;
+    private long lastIndex = -1;
+    private int unchangedPolls;
 
     /** The voters that gossip did not list as alive when it was last checked, by name. */
     private final AtomicReference<Map<String, Absent>> lastMissingVoters =
@@ -108,7 +114,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private record Made(long index, Instant time, HealthSummary summary) {}
 
     /**
-     * Creates the endpoint without starting its background thread.
+     * Creates the endpoint without starting its background task.
      *
      * @param otherProblems supplies problems from other parts of the server, such as ACL
      *     replication
@@ -119,17 +125,19 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             MembershipView members,
             AutopilotHealthMonitor autopilot,
             Supplier<List<Finding>> otherProblems,
-            InstantSource clock) {
+            Clock clock) {
         this.otherProblems = otherProblems;
         this.store = store;
         this.consensus = consensus;
         this.members = members;
         this.autopilot = autopilot;
         this.clock = clock;
+        this.lastNoLeaderLog = clock.now();
+        this.loop = new Loop("health-summary", clock, _ -> monitor());
     }
 
     public void start() {
-        thread.start();
+        clock.after(POLL_INTERVAL, loop::start);
     }
 
     /**
@@ -147,7 +155,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         synchronized (cache) {
             last = cache.get(cacheKey);
         }
-        Instant now = clock.instant();
+        Instant now = clock.now();
         if (last == null
                 || last.index() < state.index()
                 || last.time().isBefore(now.minus(CACHE_TTL))) {
@@ -161,7 +169,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     }
 
     private HealthSummary evaluate(State state, Authorizer caller, String service) {
-        Instant now = clock.instant();
+        Instant now = clock.now();
         List<MembershipView.Peer> all = members.all();
         Set<String> unreachableHosts =
                 all.stream()
@@ -209,7 +217,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      * other servers have only gossip.
      */
     Servers servers() {
-        // Find the missing voters now, because the background thread's result can be a second old.
+        // Find the missing voters now, because the background task's result can be a second old.
         // Operators who replace servers one at a time rely on the reported failure tolerance.
         Map<String, Absent> missingVoters = lastMissingVoters.updateAndGet(this::findMissingVoters);
         boolean isLeader = consensus.isReadyLeader();
@@ -217,7 +225,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         SortedSet<String> disconnected = disconnected(missingVoters.keySet());
         int voters = (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
         if (isLeader) {
-            Instant graceCutoff = clock.instant().minus(UNHEALTHY_GRACE_PERIOD);
+            Instant graceCutoff = clock.now().minus(UNHEALTHY_GRACE_PERIOD);
             Instant first = leaderSince;
             boolean isEstablishedLeader = first != null && first.isBefore(graceCutoff);
             for (ServerHealth server : autopilot.health().servers()) {
@@ -252,52 +260,42 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
-    private void monitor() {
-        String loggedMessage = "";
-        String previousMessage = "";
-        Instant lastNoLeaderLog = clock.instant();
-        long lastIndex = -1;
-        int unchangedPolls = 0;
-        while (true) {
-            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
-            if (Thread.currentThread().isInterrupted()) {
-                return;
+    private Duration monitor() {
+        lastMissingVoters.updateAndGet(this::findMissingVoters);
+        Instant now = clock.now();
+        State state = store.current();
+        unchangedPolls = state.index() == lastIndex ? unchangedPolls + 1 : 0;
+        lastIndex = state.index();
+        // Evaluate less often while the state is unchanged. New problems can then come only
+        // from outside the state, for example from gossip or from the passage of time.
+        if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
+            HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
+            updateFirstSeen(summary, leaderSince == null ? null : now);
+            leaderSince = leaderSince == null ? now : leaderSince;
+            // To avoid logging transient problems, log a message only if two consecutive
+            // evaluations produce it.
+            if (summary.message().equals(previousMessage)
+                    && !summary.message().equals(loggedMessage)) {
+                loggedMessage = summary.message();
+                log.atLevel(
+                                summary.state() == HealthSummary.State.HEALTHY
+                                        ? Level.INFO
+                                        : Level.WARN)
+                        .log(
+                                "cluster health changed: state={} message=\"{}\"",
+                                summary.state().jsonValue(),
+                                loggedMessage);
             }
-            lastMissingVoters.updateAndGet(this::findMissingVoters);
-            Instant now = clock.instant();
-            State state = store.current();
-            unchangedPolls = state.index() == lastIndex ? unchangedPolls + 1 : 0;
-            lastIndex = state.index();
-            // Evaluate less often while the state is unchanged. New problems can then come only
-            // from outside the state, for example from gossip or from the passage of time.
-            if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
-                HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
-                updateFirstSeen(summary, leaderSince == null ? null : now);
-                leaderSince = leaderSince == null ? now : leaderSince;
-                // To avoid logging transient problems, log a message only if two consecutive
-                // evaluations produce it.
-                if (summary.message().equals(previousMessage)
-                        && !summary.message().equals(loggedMessage)) {
-                    loggedMessage = summary.message();
-                    log.atLevel(
-                                    summary.state() == HealthSummary.State.HEALTHY
-                                            ? Level.INFO
-                                            : Level.WARN)
-                            .log(
-                                    "cluster health changed: state={} message=\"{}\"",
-                                    summary.state().jsonValue(),
-                                    loggedMessage);
-                }
-                previousMessage = summary.message();
-            }
-            leaderSince = consensus.isReadyLeader() ? leaderSince : null;
-            if (!consensus.leaderId().isEmpty()) {
-                lastNoLeaderLog = now.minus(NO_LEADER_LOG_INTERVAL).plus(NO_LEADER_LOG_DELAY);
-            } else if (now.isAfter(lastNoLeaderLog.plus(NO_LEADER_LOG_INTERVAL))) {
-                lastNoLeaderLog = now;
-                log.warn("no leader elected: message=\"{}\"", HealthMessages.servers(servers()));
-            }
+            previousMessage = summary.message();
         }
+        leaderSince = consensus.isReadyLeader() ? leaderSince : null;
+        if (!consensus.leaderId().isEmpty()) {
+            lastNoLeaderLog = now.minus(NO_LEADER_LOG_INTERVAL).plus(NO_LEADER_LOG_DELAY);
+        } else if (now.isAfter(lastNoLeaderLog.plus(NO_LEADER_LOG_INTERVAL))) {
+            lastNoLeaderLog = now;
+            log.warn("no leader elected: message=\"{}\"", HealthMessages.servers(servers()));
+        }
+        return POLL_INTERVAL;
     }
 
     private Map<String, Absent> findMissingVoters(Map<String, Absent> previouslyMissing) {
@@ -315,7 +313,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 String name = displayName(peer);
                 Absent previous = previouslyMissing.get(name);
                 boolean nameIsAlive = alive.containsValue(name);
-                Instant since = previous == null ? clock.instant() : previous.since();
+                Instant since = previous == null ? clock.now() : previous.since();
                 current.put(
                         name,
                         new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));
@@ -341,6 +339,6 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.interrupt();
+        loop.close();
     }
 }

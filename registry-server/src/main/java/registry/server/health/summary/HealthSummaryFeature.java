@@ -1,6 +1,5 @@
 package registry.server.health.summary;
 
-import java.time.InstantSource;
 import java.util.List;
 import registry.server.acl.AclFeature;
 import registry.server.acl.AclReplicator;
@@ -45,6 +44,6 @@ public final class HealthSummaryFeature implements Feature {
                                                     ? List.of()
                                                     : replicator.findings();
                                         },
-                                        InstantSource.system()));
+                                        server.clock()));
     }
 }

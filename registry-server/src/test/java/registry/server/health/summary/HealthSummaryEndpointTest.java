@@ -2,10 +2,10 @@ package registry.server.health.summary;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.time.InstantSource;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.api.AutopilotConfig;
+import registry.common.task.Clock;
 import registry.rpc.membership.MembershipView.State;
 import registry.server.TestServer;
 import registry.server.autopilot.AutopilotHealthMonitor;
@@ -18,7 +18,7 @@ class HealthSummaryEndpointTest {
     private final FakeConsensus consensus = new FakeConsensus();
     private final TestServer.FakeMembers members = new TestServer.FakeMembers();
     private final StateStore store = new StateStore(new StateWatches(_ -> {}));
-    private final InstantSource clock = InstantSource.system();
+    private final Clock clock = Clock.SYSTEM;
     private final AutopilotHealthMonitor autopilot =
             new AutopilotHealthMonitor(store, consensus, members, AutopilotConfig.DEFAULT, clock);
     private final HealthSummaryEndpoint endpoint =
