@@ -59,6 +59,11 @@ public record HealthCheck(
         return isMaintenance(checkId);
     }
 
+    /** Returns whether the ID, ignoring case, is that of the liveness or node maintenance check. */
+    public static boolean isBuiltInNodeCheck(String checkId) {
+        return checkId.equalsIgnoreCase(SERF_HEALTH) || checkId.equalsIgnoreCase(NODE_MAINTENANCE);
+    }
+
     public static boolean isMaintenance(String checkId) {
         return checkId.equals(NODE_MAINTENANCE) || checkId.startsWith(SERVICE_MAINTENANCE_PREFIX);
     }

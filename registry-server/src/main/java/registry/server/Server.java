@@ -16,7 +16,9 @@ import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
+import registry.rpc.WriteContext;
 import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.membership.MembershipView;
 import registry.server.acl.AclFeature;
@@ -29,6 +31,7 @@ import registry.server.feature.Feature;
 import registry.server.feature.ServerContext;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
+import registry.server.fsm.GuardedOp;
 import registry.server.fsm.LogProposer;
 import registry.server.leader.LeaderLoop;
 import registry.server.leader.MemoryAdmissionControl;
@@ -42,6 +45,7 @@ import registry.server.rpc.Proposer;
 import registry.server.rpc.TokenResolver;
 import registry.server.snapshot.RestoreOp;
 import registry.server.state.Op;
+import registry.server.state.OwnerLookups;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
@@ -54,6 +58,8 @@ public final class Server implements ServerClient, AutoCloseable {
 
     /** The HTTP status of a transaction that was rolled back. */
     private static final int CONFLICT = 409;
+
+    private static final int MAX_AUTHORIZATION_ATTEMPTS = 16;
 
     private final StateStore store;
     private final Consensus consensus;
@@ -204,15 +210,31 @@ public final class Server implements ServerClient, AutoCloseable {
         return response;
     }
 
+    /** Handles a write, and starts over whenever its authorization turns out to be outdated. */
+    @SuppressWarnings("ReferenceEquality") // The state machine returns the constant itself.
     private ApiResponse write(ServerRequest request) throws InterruptedException {
+        for (int attempt = 0; attempt < MAX_AUTHORIZATION_ATTEMPTS; attempt++) {
+            try {
+                // Each attempt numbers its commands from the start, as a retry by the client does.
+                return WriteContext.as(WriteContext.id(), () -> authorizeAndWrite(request));
+            } catch (ApiException e) {
+                if (e != GuardedOp.OWNER_CHANGED) {
+                    throw e;
+                }
+            }
+        }
+        retryFence.confirm(GuardedOp.OWNER_CHANGED, true);
+        throw GuardedOp.OWNER_CHANGED;
+    }
+
+    private ApiResponse authorizeAndWrite(ServerRequest request) throws InterruptedException {
         State state = store.current();
         boolean mayUseLog = false;
         ApiResponse response;
         try {
             Authorizer caller = access.resolve(state, request.credential());
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
-            response =
-                    TokenContext.as(request.token(), () -> handlers.handle(state, caller, request));
+            response = TokenContext.as(request.token(), () -> handleWrite(state, caller, request));
         } catch (ApiException e) {
             if (e.kind().isRejection()) {
                 retryFence.confirm(e, mayUseLog);
@@ -223,6 +245,15 @@ public final class Server implements ServerClient, AutoCloseable {
             retryFence.confirm(ApiException.rejected("the transaction was rolled back"), mayUseLog);
         }
         return response;
+    }
+
+    private ApiResponse handleWrite(State state, Authorizer caller, ServerRequest request)
+            throws InterruptedException {
+        if (caller.rules().equals(CompiledPolicy.ALL)) {
+            return handlers.handle(state, caller, request);
+        }
+        return OwnerLookups.recording(
+                state, GuardedOp.TABLES, view -> handlers.handle(view, caller, request));
     }
 
     @Override

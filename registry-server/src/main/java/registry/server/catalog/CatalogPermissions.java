@@ -56,6 +56,10 @@ public final class CatalogPermissions {
 
     private static boolean changesNode(Node existing, CatalogRegistration registration) {
         return !Keys.fold(existing.id()).equals(Keys.fold(registration.id()))
+                || !existing.node().equals(registration.node())
+                || !registration.datacenter().isEmpty()
+                        && !registration.datacenter().equals(existing.datacenter())
+                || !Objects.equals(existing.locality(), registration.locality())
                 || !existing.address().equals(registration.address())
                 || !same(existing.taggedAddresses(), registration.taggedAddresses())
                 || !same(existing.meta(), registration.nodeMeta());
@@ -96,7 +100,8 @@ public final class CatalogPermissions {
 
     /**
      * Authorizes writing a check. If the check replaces one with the same ID, the caller must also
-     * be allowed to write the existing check.
+     * be allowed to write the existing check. The IDs of the node's built-in checks always require
+     * {@code node:write}.
      *
      * @param newServiceName the name of the check's service if the same request also registers that
      *     service, and otherwise null
@@ -113,6 +118,9 @@ public final class CatalogPermissions {
             requireServiceWrite(state, caller, newServiceName);
         }
         String id = check.checkId().isEmpty() ? check.name() : check.checkId();
+        if (HealthCheck.isBuiltInNodeCheck(id)) {
+            requireNodeWrite(state, caller, node);
+        }
         HealthCheck existing = CatalogTable.check(state, node, id);
         if (existing != null) {
             requireOwnerWrite(state, caller, node, existing.serviceId());

@@ -25,6 +25,8 @@ public final class CatalogTable {
 
     public static final TableDef<Node> NODES =
             TableDef.of("nodes", Node.class, node -> Keys.fold(node.node()), List.of(BY_ID))
+                    // A registration needs node:write if any field differs from the stored node.
+                    .ownedBy(node -> Keys.join(node.node(), Long.toString(node.modifyIndex())))
                     .restoredBy(
                             (node, current, offset) ->
                                     node.withIndexes(node.createIndex(), offset.index()),
@@ -35,6 +37,7 @@ public final class CatalogTable {
 
     public static final TableDef<Instance> INSTANCES =
             TableDef.of("services", Instance.class, Instance::key, List.of(BY_NAME))
+                    .ownedBy(instance -> instance.service().service())
                     .restoredBy(
                             (row, current, offset) ->
                                     new Instance(
@@ -61,6 +64,7 @@ public final class CatalogTable {
                             HealthCheck.class,
                             check -> checkKey(check.node(), check.checkId()),
                             List.of(BY_INSTANCE, BY_SERVICE))
+                    .ownedBy(check -> Keys.join(check.serviceId(), check.serviceName()))
                     .restoredBy(
                             (check, current, offset) ->
                                     check.with(c -> c.modifyIndex = offset.index()),

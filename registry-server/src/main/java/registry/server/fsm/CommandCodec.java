@@ -2,7 +2,9 @@ package registry.server.fsm;
 
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import registry.api.json.Json;
@@ -13,6 +15,7 @@ import registry.rpc.RequestId;
 import registry.server.dedup.DedupOp;
 import registry.server.feature.CommandType;
 import registry.server.state.Op;
+import registry.server.state.OwnerLookups.Lookup;
 
 /**
  * The binary encoding of the commands in the Raft log.
@@ -31,10 +34,14 @@ import registry.server.state.Op;
  *   <li>the position of the command within its write (4 bytes)
  *   <li>the code of the wrapped op (1 byte)
  * </ol>
+ *
+ * <p>A {@link GuardedOp} has the code {@link #GUARD_CODE}. Its header is followed by the length of
+ * its lookups (4 bytes), the lookups as JSON, and the complete encoding of the wrapped command.
  */
 final class CommandCodec {
     private static final byte VERSION = 1;
     private static final byte DEDUP_CODE = 20;
+    private static final byte GUARD_CODE = 21;
     private static final int HEADER_BYTES = 18;
 
     /**
@@ -49,6 +56,7 @@ final class CommandCodec {
     static {
         for (CommandType<?> type : Features.commands()) {
             if (type.code() == DEDUP_CODE
+                    || type.code() == GUARD_CODE
                     || BY_CODE.put(type.code(), type) != null
                     || BY_CLASS.put(type.opClass(), type) != null) {
                 throw new IllegalStateException(
@@ -81,6 +89,12 @@ final class CommandCodec {
      * @param time the {@linkplain registry.server.state.State#time cluster time} in milliseconds
      */
     static byte[] encode(Op<?> op, long time, long wallMillis) {
+        if (op instanceof GuardedOp guarded) {
+            byte[] lookups = Json.write(guarded.lookups());
+            byte[] wrapped = encode(guarded.op(), time, wallMillis);
+            return ByteArrays.of(
+                    VERSION, GUARD_CODE, time, wallMillis, lookups.length, lookups, wrapped);
+        }
         if (!(op instanceof DedupOp<?> dedup)) {
             return ByteArrays.of(VERSION, code(op), time, wallMillis, Json.write(op));
         }
@@ -108,6 +122,9 @@ final class CommandCodec {
             return "unsupported format version " + command[0] + ", expected " + VERSION;
         }
         int code = command[1];
+        if (code == GUARD_CODE) {
+            return unreadable(guardedCommand(command));
+        }
         if (code == DEDUP_CODE) {
             int clientBytes =
                     command.length == HEADER_BYTES ? 0 : Byte.toUnsignedInt(command[HEADER_BYTES]);
@@ -118,6 +135,18 @@ final class CommandCodec {
             code = command[codePosition];
         }
         return BY_CODE.containsKey(code) ? "" : "unknown command type " + code;
+    }
+
+    /** Returns the command inside a {@link GuardedOp}, or an empty array if it is truncated. */
+    private static byte[] guardedCommand(byte[] command) {
+        int lookupsStart = HEADER_BYTES + Integer.BYTES;
+        if (command.length < lookupsStart) {
+            return ByteArrays.NONE;
+        }
+        long start =
+                lookupsStart
+                        + Integer.toUnsignedLong(ByteBuffer.wrap(command).getInt(HEADER_BYTES));
+        return Arrays.copyOfRange(command, (int) Math.min(start, command.length), command.length);
     }
 
     static long time(byte[] command) {
@@ -137,6 +166,11 @@ final class CommandCodec {
      */
     static Op<?> op(byte[] command) {
         var in = ByteBuffer.wrap(command, HEADER_BYTES, command.length - HEADER_BYTES);
+        if (command[1] == GUARD_CODE) {
+            int length = in.getInt();
+            Lookup[] lookups = StrictJson.read(command, in.position(), length, Lookup[].class);
+            return new GuardedOp(List.of(lookups), op(guardedCommand(command)));
+        }
         if (command[1] != DEDUP_CODE) {
             return readJson(in, typeOf(command[1]));
         }

@@ -211,7 +211,8 @@ public final class Fsm implements StateMachine {
 
     private static void logSessionTransition(
             String transition, SessionRow row, Tx tx, byte[] command) {
-        Op<?> op = CommandCodec.op(command);
+        Op<?> logged = CommandCodec.op(command);
+        Op<?> op = logged instanceof GuardedOp guarded ? guarded.op() : logged;
         Op<?> cause = op instanceof DedupOp<?> dedup ? dedup.op() : op;
         log.debug(
                 "session {}: session={} node={} command={} index={}",

@@ -27,7 +27,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock) implements 
     @Override
     @SuppressWarnings("unchecked") // The state machine returns the result of the op.
     public <R> R propose(Op<R> op) {
-        return (R) submit(DedupOp.wrap(op, CommandCodec.typeOf(op).resultType()));
+        return (R) submit(GuardedOp.wrap(DedupOp.wrap(op, CommandCodec.typeOf(op).resultType())));
     }
 
     /**

@@ -42,6 +42,8 @@ public final class QueryTable {
                             PreparedQuery.class,
                             PreparedQuery::id,
                             List.of(BY_NAME, BY_PREFIX, BY_SESSION))
+                    .ownedBy(query ->
+                            Keys.join(query.name(), query.isTemplate() ? "*" : query.session()))
                     .restoredBy(
                             (query, current, offset) ->
                                     query.withIndexes(query.createIndex(), offset.index()),

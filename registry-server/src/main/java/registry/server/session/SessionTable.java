@@ -17,6 +17,7 @@ public final class SessionTable {
 
     public static final TableDef<SessionRow> SESSIONS =
             TableDef.of("sessions", SessionRow.class, row -> row.session().id(), List.of(BY_NODE))
+                    .ownedBy(row -> row.session().node())
                     .restoredBy(
                             (row, current, offset) ->
                                     new SessionRow(

@@ -25,6 +25,7 @@ public final class Table<R> {
     private final PSortedMap<String, R> rows;
     private final List<PSortedMap<String, PSortedMap<String, R>>> groups;
     private final @Nullable Predicate<R> visible;
+    private final @Nullable OwnerLookups recorder;
 
     /** Whether the filter of this view has hidden at least one row from a reader. */
     private volatile boolean skippedHiddenRow;
@@ -37,7 +38,9 @@ public final class Table<R> {
             TableDef<R> def,
             PSortedMap<String, R> rows,
             List<PSortedMap<String, PSortedMap<String, R>>> groups,
-            @Nullable Predicate<R> visible) {
+            @Nullable Predicate<R> visible,
+            @Nullable OwnerLookups recorder) {
+        this.recorder = recorder;
         this.def = def;
         this.rows = rows;
         this.groups = groups;
@@ -49,7 +52,12 @@ public final class Table<R> {
      * predicate replaces any filter that this table already has.
      */
     public Table<R> filtered(Predicate<R> isVisible) {
-        return new Table<>(def, rows, groups, isVisible);
+        return new Table<>(def, rows, groups, isVisible, recorder);
+    }
+
+    /** Returns a view of this table that reports each call of {@link #get} and {@link #group}. */
+    Table<R> recordedBy(OwnerLookups lookups) {
+        return new Table<>(def, rows, groups, visible, lookups);
     }
 
     /** Returns whether a read of this view has skipped a hidden row. */
@@ -82,7 +90,7 @@ public final class Table<R> {
     static <R> Table<R> empty(TableDef<R> def) {
         List<PSortedMap<String, PSortedMap<String, R>>> groups =
                 Collections.nCopies(def.secondaryIndexes().size(), TreePMap.empty());
-        return new Table<>(def, TreePMap.empty(def.order()), groups, null);
+        return new Table<>(def, TreePMap.empty(def.order()), groups, null, null);
     }
 
     static <R> Table<R> of(TableDef<R> def, SortedMap<String, R> rows) {
@@ -90,7 +98,7 @@ public final class Table<R> {
         for (TableDef.SecondaryIndex<R> index : def.secondaryIndexes()) {
             groups.add(grouped(def, index, rows));
         }
-        return new Table<>(def, TreePMap.fromSortedMap(rows), List.copyOf(groups), null);
+        return new Table<>(def, TreePMap.fromSortedMap(rows), List.copyOf(groups), null, null);
     }
 
     private static <R> PSortedMap<String, PSortedMap<String, R>> grouped(
@@ -108,6 +116,9 @@ public final class Table<R> {
     }
 
     public @Nullable R get(String key) {
+        if (recorder != null) {
+            recorder.record(def, OwnerLookups.PRIMARY_KEY, key);
+        }
         R row = rows.get(key);
         return row == null || checkVisible(row) ? row : null;
     }
@@ -189,6 +200,9 @@ public final class Table<R> {
      * is empty if there are none.
      */
     public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> index, String group) {
+        if (recorder != null) {
+            recorder.record(def, def.secondaryIndexes().indexOf(index), group);
+        }
         PSortedMap<String, R> members = all(index).get(group);
         return members == null ? TreePMap.empty(def.order()) : visibleRows(members);
     }
@@ -235,7 +249,11 @@ public final class Table<R> {
             changed.add(row == null || to == null ? all : plus(all, to, key, row));
         }
         return new Table<>(
-                def, row == null ? rows.minus(key) : rows.plus(key, row), changed, visible);
+                def,
+                row == null ? rows.minus(key) : rows.plus(key, row),
+                changed,
+                visible,
+                recorder);
     }
 
     private PSortedMap<String, PSortedMap<String, R>> plus(

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  *     unchanged.
  * @param scopes the names of the blocking query indexes that every restore advances for this table
  * @param featureLevel the {@linkplain FeatureLevels feature level} that introduced the table
+ * @param owner see {@link #ownedBy}; null if the rows have no owners
  */
 public record TableDef<R>(
         String name,
@@ -27,7 +28,8 @@ public record TableDef<R>(
         List<SecondaryIndex<R>> secondaryIndexes,
         @Nullable RestoreMapper<R> restoreMapper,
         List<String> scopes,
-        int featureLevel) {
+        int featureLevel,
+        @Nullable Function<R, String> owner) {
     /** A secondary index. It groups rows by {@code key}; a row with a null key is in no group. */
     public record SecondaryIndex<R>(Function<R, @Nullable String> key) {}
 
@@ -67,18 +69,47 @@ public record TableDef<R>(
                 secondaryIndexes,
                 null,
                 List.of(),
-                FeatureLevels.BASE);
+                FeatureLevels.BASE,
+                null);
     }
 
     public TableDef<R> orderedBy(Comparator<String> other) {
         return new TableDef<>(
-                name, type, other, key, secondaryIndexes, restoreMapper, scopes, featureLevel);
+                name,
+                type,
+                other,
+                key,
+                secondaryIndexes,
+                restoreMapper,
+                scopes,
+                featureLevel,
+                owner);
     }
 
     /** Returns a copy of this definition that requires the given feature level. */
     public TableDef<R> sinceLevel(int level) {
         return new TableDef<>(
-                name, type, order, key, secondaryIndexes, restoreMapper, scopes, level);
+                name, type, order, key, secondaryIndexes, restoreMapper, scopes, level, owner);
+    }
+
+    /**
+     * Returns a copy of this definition for a table in which the permission to change a row depends
+     * on the row's content; see {@link OwnerLookups}.
+     *
+     * @param ownerOf returns the content that authorization depends on. The result is stored in the
+     *     Raft log, so a later version must return the same string for the same row.
+     */
+    public TableDef<R> ownedBy(Function<R, String> ownerOf) {
+        return new TableDef<>(
+                name,
+                type,
+                order,
+                key,
+                secondaryIndexes,
+                restoreMapper,
+                scopes,
+                featureLevel,
+                ownerOf);
     }
 
     /**
@@ -97,7 +128,8 @@ public record TableDef<R>(
                 secondaryIndexes,
                 mapper,
                 List.of(advancedScopes),
-                featureLevel);
+                featureLevel,
+                owner);
     }
 
     /** Returns whether snapshot archives contain this table. */

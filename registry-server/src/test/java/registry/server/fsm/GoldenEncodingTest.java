@@ -12,6 +12,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -34,6 +35,7 @@ import registry.server.feature.TableSpec;
 import registry.server.session.SessionOp;
 import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
+import registry.server.state.OwnerLookups.Lookup;
 import registry.server.state.ResultType;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
@@ -127,6 +129,24 @@ class GoldenEncodingTest {
                                 2,
                                 3))
                 .isEqualTo(bytes("0114" + times + request + "06" + body));
+    }
+
+    @Test
+    void guardIsUnchanged() {
+        Op<Boolean> op = new SessionOp.Destroy("s");
+        var guarded = new GuardedOp(List.of(new Lookup("sessions", -1, "s", List.of("n"))), op);
+        String times = "0000000000000002" + "0000000000000003";
+        String lookups = "[{\"Table\":\"sessions\",\"Index\":-1,\"Key\":\"s\",\"Owners\":[\"n\"]}]";
+        String wrapped = "0106" + times + hex("{\"ID\":\"s\"}");
+        byte[] command =
+                bytes("0115" + times + "%08x".formatted(lookups.length()) + hex(lookups) + wrapped);
+
+        assertThat(CommandCodec.encode(guarded, 2, 3)).isEqualTo(command);
+        assertThat(CommandCodec.op(command)).isEqualTo(guarded);
+        for (int length = 0; length < command.length - 10; length++) {
+            assertThat(CommandCodec.unreadable(Arrays.copyOf(command, length)))
+                    .contains("truncated");
+        }
     }
 
     @Test
