@@ -4624,7 +4624,7 @@ components:
       description: The definition of a check. A duration is a string such as `10s` or a number of nanoseconds.
       required: [Name]
       properties:
-        ID: {type: string, description: 'ID of the check, unique on its node. Defaults to `Name`.'}
+        ID: {type: string, description: 'ID of the check, unique on its node. Defaults to `Name`. The IDs `serfHealth`, `_node_maintenance` and `_service_maintenance:*` are reserved.'}
         Name: {type: string}
         Notes: {type: string, description: Human-readable notes.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}

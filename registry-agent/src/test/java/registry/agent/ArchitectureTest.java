@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
+import registry.rpc.acl.Authorizer;
 import registry.server.ServerRoutes;
 import registry.server.autopilot.RaftConfiguration;
 import registry.server.config.AclConfig;
@@ -110,6 +111,31 @@ class ArchitectureTest {
                     .should()
                     .accessClassesThat()
                     .belongToAnyOf(Random.class, SplittableRandom.class, ThreadLocalRandom.class);
+
+    /** A route passes its caller's permissions to the local state, and never a substitute. */
+    @ArchTest
+    static final ArchRule localRoutesDoNotBypassAuthorization =
+            noClasses()
+                    .that()
+                    .resideInAnyPackage("registry.agent.http.local..", "registry.agent.local..")
+                    .should()
+                    .accessField(Authorizer.class, "ALLOW_ALL");
+
+    @ArchTest
+    static final ArchRule onlyLoaderAndReaperHaveTheAgentsAuthority =
+            noClasses()
+                    .that()
+                    .haveNameNotMatching(
+                            ".*\\.(Authority.Agent|Registrant|DefinitionLoader|CriticalServiceReaper)")
+                    .should()
+                    .accessTargetWhere(
+                            describe(
+                                    "the target has the agent's own authority",
+                                    access ->
+                                            access.getTarget()
+                                                    .getFullName()
+                                                    .matches(
+                                                            ".*\\.(Authority.Agent\\..*|Registrant\\.(RELOAD|startup.*))")));
 
     @ArchTest static final ArchRule dnsLibraryStaysInDns = onlyIn("dns", "org.xbill..");
 

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.ServiceDefinition;
+import registry.api.ApiException;
+import registry.api.HealthCheck;
 
 /**
  * Helpers that assign check IDs and names. A definition that omits them gets the same defaults as
@@ -61,6 +63,20 @@ final class CheckIds {
         return check.id().endsWith(suffix)
                 ? check.id().substring(0, check.id().length() - suffix.length())
                 : check.id();
+    }
+
+    /**
+     * Rejects an ID that only the leader or maintenance mode may use.
+     *
+     * @throws ApiException BAD_REQUEST if the ID is reserved
+     */
+    static void requireUnreserved(String id) {
+        if (HealthCheck.isBuiltInNodeCheck(id)
+                || HealthCheck.isMaintenance(LocalTables.group(id))) {
+            throw ApiException.badRequest(
+                    "Invalid check: Check ID \"%s\" is reserved for built-in checks: use another ID",
+                    id);
+        }
     }
 
     private static String ownerSuffix(CheckDefinition check) {

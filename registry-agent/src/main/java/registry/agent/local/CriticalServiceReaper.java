@@ -2,6 +2,7 @@ package registry.agent.local;
 
 import java.time.Duration;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.check.Timers;
@@ -14,17 +15,19 @@ final class CriticalServiceReaper {
 
     private final LocalTables localTables;
     private final Timers timers;
-    private final Predicate<String> removeService;
+    private final Predicate<LocalCheck> deregister;
 
     /**
      * Creates a reaper that does nothing until it is started.
      *
-     * @param removeService deregisters a service by ID and returns whether it existed
+     * @param deregister applies {@link #removeIfDue} as a change, and returns whether the service
+     *     was removed
      */
-    CriticalServiceReaper(LocalTables localTables, Timers timers, Predicate<String> removeService) {
+    CriticalServiceReaper(
+            LocalTables localTables, Timers timers, Predicate<LocalCheck> deregister) {
         this.localTables = localTables;
         this.timers = timers;
-        this.removeService = removeService;
+        this.deregister = deregister;
     }
 
     /** Schedules {@link #reap} to run periodically, starting one interval from now. */
@@ -37,27 +40,39 @@ final class CriticalServiceReaper {
                 });
     }
 
-    /**
-     * Deregisters a service if one of its checks has been critical for longer than the check's
-     * {@code deregister_critical_service_after} setting. A positive value below one minute is
-     * treated as one minute.
-     */
     private void reap() {
         for (LocalCheck check : localTables.allChecks()) {
-            String service = check.definition.serviceId();
-            Duration after = check.definition.deregisterCriticalServiceAfter();
-            if (after == null || !after.isPositive() || service.isEmpty()) {
-                continue;
-            }
-            Duration limit = after.compareTo(MIN_REAP_AFTER) < 0 ? MIN_REAP_AFTER : after;
-            if (localTables.withLock(() -> check.criticalNanos(timers.nanos())) > limit.toNanos()
-                    && removeService.test(service)) {
+            Duration limit = limit(check);
+            if (limit != null && deregister.test(check)) {
                 log.info(
                         "deregistered service with critical health: service={} check={} after={}",
-                        service,
+                        check.definition.serviceId(),
                         check.id(),
                         limit);
             }
         }
+    }
+
+    /**
+     * Removes the service of a check that has been critical for longer than its limit, and returns
+     * null otherwise. The caller holds the {@link LocalTables} lock, so the service ID cannot have
+     * passed to another service since the decision.
+     */
+    @Nullable ChangeSet removeIfDue(LocalCheck check) {
+        Duration limit = limit(check);
+        return limit != null
+                        && !check.removed
+                        && check.criticalNanos(timers.nanos()) > limit.toNanos()
+                ? localTables.removeService(Authority.Agent.INSTANCE, check.definition.serviceId())
+                : null;
+    }
+
+    /** Returns how long a check may be critical, or null if it never removes a service. */
+    private static @Nullable Duration limit(LocalCheck check) {
+        Duration after = check.definition.deregisterCriticalServiceAfter();
+        if (after == null || !after.isPositive() || check.definition.serviceId().isEmpty()) {
+            return null;
+        }
+        return after.compareTo(MIN_REAP_AFTER) < 0 ? MIN_REAP_AFTER : after;
     }
 }

@@ -44,25 +44,35 @@ record DefinitionLoader(
         for (ServiceDefinition service : files.services()) {
             created.addAll(put(service, CheckIds.ofService(service), Source.FILE));
         }
+        Set<String> takenOver = new TreeSet<>(LocalTables.ID_ORDER);
         for (ServiceDefinition service : stored.services()) {
-            if (localTables.serviceEntry(service.id()) == null) {
+            LocalService fromFile = localTables.serviceEntry(service.id());
+            if (fromFile == null) {
                 // Add the service without checks. Its checks are stored as separate rows with their
                 // assigned IDs, and are loaded below.
                 created.addAll(put(service, List.of(), Source.API));
             } else {
                 changes.deleteService(service.id());
+                if (LocalService.isTakeover(service, fromFile.definition)) {
+                    takenOver.add(service.id());
+                }
             }
         }
         requireServices(files);
         for (CheckDefinition check : files.checks()) {
-            var changeSet = localTables.putCheck(CheckIds.withDefaults(check), Source.FILE, false);
+            var changeSet =
+                    localTables.putCheck(
+                            Registrant.startup(Source.FILE), CheckIds.withDefaults(check));
             created.addAll(Objects.requireNonNull(changeSet).created());
         }
         for (CheckDefinition check : stored.checks()) {
             LocalCheck existing = localTables.checkEntry(check.id());
             boolean fromFile = existing != null && existing.belongsTo(check.serviceId());
-            LocalTables.ChangeSet changeSet =
-                    fromFile ? null : localTables.putCheck(check, Source.API, false);
+            var registrant = Registrant.startup(MaintenanceMode.sourceOfStored(check));
+            ChangeSet changeSet =
+                    fromFile || takenOver.contains(check.serviceId())
+                            ? null
+                            : localTables.putCheck(registrant, check);
             if (changeSet == null || existing != null) {
                 changes.deleteCheck(check.id());
             }
@@ -101,7 +111,7 @@ record DefinitionLoader(
 
     private List<LocalCheck> put(
             ServiceDefinition service, List<CheckDefinition> checks, Source source) {
-        return localTables.putService(service, checks, source, false, false).created();
+        return localTables.putService(Registrant.startup(source), service, checks, false).created();
     }
 
     /**
@@ -137,13 +147,12 @@ record DefinitionLoader(
     void reload(Definitions files) {
         validate(files);
         requireServices(files);
-        Set<String> services = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+        Set<String> services = new TreeSet<>(LocalTables.ID_ORDER);
         files.services().forEach(service -> services.add(service.id()));
         for (LocalService entry : localTables.allServices()) {
             String id = entry.definition.id();
             if (entry.source == Source.FILE && !services.contains(id)) {
-                localChecks.change(
-                        () -> localTables.removeService(id), all -> all.deleteService(id));
+                localChecks.change(() -> removeUnlessReplaced(entry), all -> all.deleteService(id));
             }
         }
         for (ServiceDefinition service : files.services()) {
@@ -151,11 +160,18 @@ record DefinitionLoader(
             if (entry == null || entry.source != Source.FILE || !entry.definition.equals(service)) {
                 List<CheckDefinition> checks = CheckIds.ofService(service);
                 localChecks.change(
-                        () -> localTables.putService(service, checks, Source.FILE, false, true),
+                        () -> localTables.putService(Registrant.RELOAD, service, checks, false),
                         all -> all.deleteService(service.id()));
             }
         }
         reloadChecks(files.checks().stream().map(CheckIds::withDefaults).toList());
+    }
+
+    private @Nullable ChangeSet removeUnlessReplaced(LocalService service) {
+        String id = service.definition.id();
+        return localTables.serviceEntry(id) == service
+                ? localTables.removeService(Authority.Agent.INSTANCE, id)
+                : null;
     }
 
     /**
@@ -167,9 +183,9 @@ record DefinitionLoader(
         localChecks.change(() -> replaceFileChecks(checks), all -> {});
     }
 
-    private LocalTables.ChangeSet replaceFileChecks(List<CheckDefinition> checks) {
-        var changeSet = new LocalTables.ChangeSet(null);
-        Set<String> desiredIds = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    private ChangeSet replaceFileChecks(List<CheckDefinition> checks) {
+        var changeSet = new ChangeSet(null);
+        Set<String> desiredIds = new TreeSet<>(LocalTables.ID_ORDER);
         checks.forEach(check -> desiredIds.add(CheckIds.qualifiedId(check)));
         for (LocalCheck entry : localTables.allChecks()) {
             CheckDefinition check = entry.definition;
@@ -177,11 +193,11 @@ record DefinitionLoader(
                     && !entry.embedded
                     && !desiredIds.contains(check.id())
                     && !desiredIds.contains(CheckIds.qualifiedId(check))) {
-                changeSet.append(localTables.removeCheck(check.id()));
+                changeSet.append(localTables.removeCheck(Authority.Agent.INSTANCE, check.id()));
             }
         }
         for (CheckDefinition check : checks) {
-            changeSet.append(localTables.putCheck(check, Source.FILE, true));
+            changeSet.append(localTables.putCheck(Registrant.RELOAD, check));
         }
         return changeSet;
     }
@@ -217,10 +233,11 @@ record DefinitionLoader(
      * later reject only the oversized definition, and the agent's other services are not affected.
      *
      * @throws ApiException REFUSED for a script check that is not allowed from this source;
-     *     BAD_REQUEST if a limit is exceeded
+     *     BAD_REQUEST if a limit is exceeded, or if an API registration uses a reserved ID
      */
     void validate(CheckDefinition check, Source source) {
         if (source == Source.API) {
+            CheckIds.requireUnreserved(check.id());
             FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
         }
         if (!check.isScript() || config.enableScripts()) {
@@ -241,7 +258,7 @@ record DefinitionLoader(
      * as an API registration.
      */
     private void requireServices(Definitions files) {
-        Set<String> known = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+        Set<String> known = new TreeSet<>(LocalTables.ID_ORDER);
         files.services().forEach(service -> known.add(service.id()));
         for (LocalService entry : localTables.allServices()) {
             if (entry.source == Source.API) {

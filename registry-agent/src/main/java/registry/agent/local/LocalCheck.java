@@ -64,7 +64,10 @@ final class LocalCheck {
         this.definition = definition;
         this.source = source;
         this.embedded = embedded;
-        this.view = view;
+        this.view =
+                source == LocalState.Source.MAINTENANCE
+                        ? view.with(c -> c.type = "maintenance")
+                        : view;
     }
 
     /** Copies the state of the check that this one replaces. */
@@ -116,6 +119,7 @@ final class LocalCheck {
     record Update(
             String before,
             String status,
+            String output,
             boolean first,
             boolean newStatus,
             boolean newOutput,
@@ -178,7 +182,13 @@ final class LocalCheck {
                     newStatus ? null : Objects.requireNonNullElse(deferredOutput, before.output());
         }
         return new Update(
-                before.status(), status, first, newStatus, newOutput, isStoredDeadlineStale());
+                before.status(),
+                status,
+                output,
+                first,
+                newStatus,
+                newOutput,
+                isStoredDeadlineStale());
     }
 
     /** Returns the current time at the millisecond precision of the API. */
@@ -239,7 +249,7 @@ final class LocalCheck {
      * Returns whether the check belongs to the given service, or to the node if the ID is empty.
      */
     boolean belongsTo(String serviceId) {
-        return definition.serviceId().equalsIgnoreCase(serviceId);
+        return LocalTables.isSameId(definition.serviceId(), serviceId);
     }
 
     boolean isTtl() {

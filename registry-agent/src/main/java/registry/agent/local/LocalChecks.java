@@ -2,7 +2,11 @@ package registry.agent.local;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -17,6 +21,7 @@ import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.token.AgentTokenClient;
+import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.rpc.ServerClient;
 import registry.rpc.acl.Permission;
@@ -89,6 +94,13 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
+     * A change that has been applied in memory.
+     *
+     * @param write the pending database write, which can be passed to {@link LocalStore#sync}
+     */
+    record Applied(Set<String> groups, CompletionStage<Long> write) {}
+
+    /**
      * Applies a change to the service and check definitions. This updates the tables, queues the
      * database write, stops the removed checks and starts the new ones.
      *
@@ -96,16 +108,14 @@ final class LocalChecks implements AutoCloseable {
      *     returns null if there is nothing to change.
      * @param serviceRows adds the database write for the changed service; does nothing if only a
      *     check changes
-     * @return the pending write, which can be passed to {@link LocalStore#sync}, or null if nothing
-     *     was changed
+     * @return null if nothing was changed
      */
-    @Nullable CompletionStage<Long> change(
-            Supplier<LocalTables.@Nullable ChangeSet> change,
-            Consumer<LocalStore.Changes> serviceRows) {
+    @Nullable Applied change(
+            Supplier<@Nullable ChangeSet> change, Consumer<LocalStore.Changes> serviceRows) {
         LocalStore.Changes changes = store.changes();
         serviceRows.accept(changes);
-        LocalTables.ChangeSet changeSet;
-        CompletionStage<Long> submitted;
+        ChangeSet changeSet;
+        Applied applied;
         synchronized (localTables) {
             changeSet = change.get();
             if (changeSet == null) {
@@ -114,34 +124,35 @@ final class LocalChecks implements AutoCloseable {
             // Mark the entries as out of sync before releasing the lock. Otherwise anti-entropy
             // could push the change first, and marking the entries afterward would cause a second
             // push.
-            catalogSync.invalidate(changeSet.touched());
+            Map<String, SyncEntry> touched = changeSet.touched();
+            catalogSync.invalidate(touched);
             addCheckRows(changeSet, changes);
-            submitted = changes.submit();
+            applied = new Applied(touched.keySet(), changes.submit());
         }
         changeSet.removed().forEach(this::stop);
         changeSet.created().forEach(this::start);
         changeSet.again().forEach(this::restart);
         localTables.notifyWatchers();
         updateAliases();
-        return submitted;
+        return applied;
     }
 
     private static String outputForLog(String output) {
         return output.strip().replaceAll(URL_PATTERN, "$1$2").replaceAll("[\\s\\p{Cntrl}]+", " ");
     }
 
-    private static void addCheckRows(LocalTables.ChangeSet changeSet, LocalStore.Changes changes) {
+    private static void addCheckRows(ChangeSet changeSet, LocalStore.Changes changes) {
         for (LocalCheck check : changeSet.removed()) {
             if (changeSet.created().stream()
                     .noneMatch(other ->
-                            other.id().equalsIgnoreCase(check.id())
+                            LocalTables.isSameId(other.id(), check.id())
                                     && other.belongsTo(check.definition.serviceId()))) {
                 changes.deleteCheck(check.id());
                 changes.deleteResult(check.id());
             }
         }
         for (LocalCheck check : changeSet.created()) {
-            if (check.source == LocalState.Source.API) {
+            if (check.source != LocalState.Source.FILE) {
                 changes.putCheck(check.definition);
             } else {
                 changes.deleteCheck(check.id());
@@ -178,7 +189,7 @@ final class LocalChecks implements AutoCloseable {
                             check.definition,
                             blockLinkLocal,
                             new AgentTokenClient(servers, () -> localTables.aliasToken(check)),
-                            result -> updateStatus(check, result, false));
+                            result -> updateStatus(check, result));
         }
         if (!localTables.withLock(() -> check.start(job)) || closed) {
             job.stop();
@@ -212,18 +223,37 @@ final class LocalChecks implements AutoCloseable {
             HealthCheck view = localTables.withLock(() -> check.view);
             if (!view.status().equals(HealthCheck.CRITICAL)
                     || !view.output().startsWith(TtlCheck.EXPIRED_OUTPUT)) {
-                updateStatus(check, TtlCheck.expiredResult(view.output()), false);
+                updateStatus(check, TtlCheck.expiredResult(view.output()));
             }
         });
     }
 
     /**
-     * Applies a TTL update and resets the TTL. The output is truncated to the check's size limit.
-     *
-     * @return whether the status or the output changed
+     * Implements {@link LocalState#updateTtl}, and returns the groups of the checks whose status or
+     * output changed.
      */
-    boolean updateTtl(LocalCheck check, CheckResult reported) {
-        return updateStatus(check, truncateOutput(check, reported), true);
+    List<String> updateTtl(Authority authority, String checkId, CheckResult reported) {
+        Map<LocalCheck, LocalCheck.@Nullable Update> updates = new LinkedHashMap<>();
+        synchronized (localTables) {
+            for (LocalCheck check : localTables.writableChecks(authority, checkId)) {
+                if (check.isTtl()) {
+                    updates.put(check, record(check, truncateOutput(check, reported), true));
+                }
+            }
+        }
+        if (updates.isEmpty()) {
+            throw ApiException.rejected("CheckID \"" + checkId + "\" does not have associated TTL");
+        }
+        List<String> changed = new ArrayList<>();
+        updates.forEach((check, update) -> {
+            if (publish(check, update)) {
+                changed.add(check.group());
+            }
+        });
+        if (!changed.isEmpty()) {
+            updateAliases();
+        }
+        return changed;
     }
 
     /**
@@ -243,18 +273,14 @@ final class LocalChecks implements AutoCloseable {
         updateAliases();
     }
 
-    private boolean updateStatus(LocalCheck check, CheckResult newResult, boolean isTtlUpdate) {
-        boolean changed = update(check, () -> newResult, isTtlUpdate);
-        if (changed) {
+    private void updateStatus(LocalCheck check, CheckResult newResult) {
+        if (update(check, () -> newResult, false)) {
             updateAliases();
         }
-        return changed;
     }
 
     /**
-     * Applies a new result to a check and schedules a sync to the catalog. A status change and the
-     * check's first result are synced immediately. If a later result changes only the output, the
-     * sync is deferred by about {@code check_update_interval}.
+     * Records and publishes a new result.
      *
      * @param newResult supplies the result, or null if there is none. It is called under the {@link
      *     LocalTables} lock.
@@ -263,20 +289,40 @@ final class LocalChecks implements AutoCloseable {
     private boolean update(
             LocalCheck check, Supplier<@Nullable CheckResult> newResult, boolean isTtlUpdate) {
         LocalCheck.Update update;
-        String output;
         synchronized (localTables) {
             CheckResult result = newResult.get();
-            if (result == null || closed) {
-                return false;
-            }
-            output = discardOutput ? "" : result.output();
-            update = check.updateStatus(result.status(), output, isTtlUpdate, timers);
-            if (update != null && update.needsWrite()) {
-                LocalStore.Changes changes = store.changes();
-                changes.putResult(check.id(), check.resultToStore());
-                changes.submit();
-            }
+            update = result == null ? null : record(check, result, isTtlUpdate);
         }
+        return publish(check, update);
+    }
+
+    /**
+     * Stores a result in memory and queues its database write. The caller holds the {@link
+     * LocalTables} lock. Returns null if the result was ignored.
+     */
+    private LocalCheck.@Nullable Update record(
+            LocalCheck check, CheckResult result, boolean isTtlUpdate) {
+        if (closed) {
+            return null;
+        }
+        String output = discardOutput ? "" : result.output();
+        LocalCheck.Update update = check.updateStatus(result.status(), output, isTtlUpdate, timers);
+        if (update != null && update.needsWrite()) {
+            LocalStore.Changes changes = store.changes();
+            changes.putResult(check.id(), check.resultToStore());
+            changes.submit();
+        }
+        return update;
+    }
+
+    /**
+     * Logs a recorded result and schedules a sync to the catalog. A status change and the check's
+     * first result are synced immediately. If a later result changes only the output, the sync is
+     * deferred by about {@code check_update_interval}.
+     *
+     * @return whether the status or the output changed
+     */
+    private boolean publish(LocalCheck check, LocalCheck.@Nullable Update update) {
         if (update == null) {
             return false;
         }
@@ -287,7 +333,7 @@ final class LocalChecks implements AutoCloseable {
                         "check is now critical: check={} previous={} output=\"{}\"",
                         check.id(),
                         previous,
-                        outputForLog(output));
+                        outputForLog(update.output()));
             } else {
                 log.info(
                         "check is now {}: check={} previous={}",

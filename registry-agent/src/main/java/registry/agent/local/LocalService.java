@@ -13,7 +13,7 @@ final class LocalService {
     final LocalState.Source source;
 
     /** The IDs of the service's checks, both embedded in its definition and standalone. */
-    final TreeSet<String> checkIds = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    final TreeSet<String> checkIds = new TreeSet<>(LocalTables.ID_ORDER);
 
     /**
      * The service as the agent API returns it. With {@code enable_tag_override}, the tags may come
@@ -27,6 +27,14 @@ final class LocalService {
         this.definition = definition;
         this.source = source;
         this.view = ServiceMapper.agentService(definition, datacenter);
+    }
+
+    /**
+     * Returns whether a definition gives an ID to another service with another token. The new
+     * service does not inherit any checks, because the old token may have no permission for it.
+     */
+    static boolean isTakeover(ServiceDefinition old, ServiceDefinition replacement) {
+        return !old.name().equals(replacement.name()) && !old.token().equals(replacement.token());
     }
 
     /** Returns the service with its content hash, which is stable across restarts. */

@@ -6,7 +6,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -28,6 +27,7 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.common.os.HeapMonitor;
 import registry.rpc.ServerClient;
+import registry.rpc.acl.Authorizer;
 
 /**
  * The services and checks of this node and their results, persisted in RocksDB.
@@ -35,6 +35,10 @@ import registry.rpc.ServerClient;
  * <p>{@link LocalTables} holds the state in memory, {@link LocalChecks} applies changes and runs
  * the checks, and {@link CatalogSync} syncs the state to the catalog. Methods that access services
  * or checks block until {@link #load} has completed. This class is thread-safe.
+ *
+ * <p>A method that changes the state for a client takes the client's {@link Authorizer}. It throws
+ * a FORBIDDEN {@link ApiException} unless the client may write every object that would be created,
+ * replaced or removed. A check is written with the permission for its service or for the node.
  */
 public final class LocalState implements AutoCloseable {
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
@@ -45,7 +49,9 @@ public final class LocalState implements AutoCloseable {
      */
     public enum Source {
         FILE,
-        API
+        API,
+        /** The check that {@link #setMaintenance} adds. */
+        MAINTENANCE
     }
 
     private final AgentConfig config;
@@ -103,7 +109,7 @@ public final class LocalState implements AutoCloseable {
                         random);
         this.loader =
                 new DefinitionLoader(config.checks(), localTables, store, localChecks, timers);
-        this.reaper = new CriticalServiceReaper(localTables, timers, this::removeService);
+        this.reaper = new CriticalServiceReaper(localTables, timers, this::deregisterIfDue);
     }
 
     /**
@@ -184,12 +190,6 @@ public final class LocalState implements AutoCloseable {
         return Optional.ofNullable(localTables.service(id));
     }
 
-    public Optional<String> serviceName(String id) {
-        awaitLoaded();
-        return Optional.ofNullable(localTables.serviceEntry(id))
-                .map(service -> service.definition.name());
-    }
-
     /**
      * Registers a listener that runs on the modifying thread after each change to the
      * registrations.
@@ -222,29 +222,36 @@ public final class LocalState implements AutoCloseable {
      * @param replaceExistingChecks whether to remove the service's checks that the definition does
      *     not list
      * @throws ApiException REFUSED if a tagged address is invalid, a script check is not allowed,
-     *     or the heap is nearly full; BAD_REQUEST if a limit is exceeded
+     *     or the heap is nearly full; BAD_REQUEST if a limit is exceeded or a check ID is reserved
      */
-    public void addService(ServiceDefinition definition, boolean replaceExistingChecks) {
-        awaitLoaded();
+    public void addService(
+            Authorizer caller, ServiceDefinition definition, boolean replaceExistingChecks) {
         List<CheckDefinition> checks = CheckIds.ofService(definition);
-        loader.validate(definition, checks, Source.API);
-        requireFreeHeap();
-        if (!replaceExistingChecks) {
-            enforceCheckLimit(definition.id(), checks);
-        }
+        Runnable admission =
+                () -> {
+                    loader.validate(definition, checks, Source.API);
+                    requireFreeHeap();
+                    if (!replaceExistingChecks) {
+                        enforceCheckLimit(definition.id(), checks);
+                    }
+                };
+        var registrant = new Registrant(new Authority.Caller(caller), Source.API, false, admission);
         change(
-                definition.id(),
-                () ->
-                        localTables.putService(
-                                definition, checks, Source.API, replaceExistingChecks, false),
+                () -> localTables.putService(registrant, definition, checks, replaceExistingChecks),
                 changes -> changes.putService(definition));
     }
 
     /** Removes a service and its checks. Returns false if the service does not exist. */
-    public boolean removeService(String id) {
-        awaitLoaded();
+    public boolean removeService(Authorizer caller, String id) {
         return change(
-                id, () -> localTables.removeService(id), changes -> changes.deleteService(id));
+                () -> localTables.removeService(new Authority.Caller(caller), id),
+                changes -> changes.deleteService(id));
+    }
+
+    private boolean deregisterIfDue(LocalCheck check) {
+        return change(
+                () -> reaper.removeIfDue(check),
+                changes -> changes.deleteService(check.definition.serviceId()));
     }
 
     /**
@@ -252,20 +259,35 @@ public final class LocalState implements AutoCloseable {
      *
      * @throws ApiException NOT_FOUND if the check's service does not exist; REFUSED for a script
      *     check that is not allowed, or if the heap is nearly full; BAD_REQUEST if a limit is
-     *     exceeded
+     *     exceeded or the ID is reserved
      */
-    public void addCheck(CheckDefinition definition) {
-        awaitLoaded();
+    public void addCheck(Authorizer caller, CheckDefinition definition) {
         CheckDefinition check = CheckIds.withDefaults(definition);
-        loader.validate(check, Source.API);
-        if (!HealthCheck.isMaintenance(check.id())) {
-            requireFreeHeap();
+        Runnable admission =
+                () -> {
+                    loader.validate(check, Source.API);
+                    requireFreeHeap();
+                    enforceCheckLimit(check.serviceId(), List.of(check));
+                };
+        var registrant = new Registrant(new Authority.Caller(caller), Source.API, false, admission);
+        if (!change(() -> localTables.putCheck(registrant, check), changes -> {})) {
+            throw ApiException.notFound("ServiceID \"" + check.serviceId() + "\" does not exist");
         }
-        String service = check.serviceId();
-        enforceCheckLimit(service, List.of(check));
-        if (!change(service, () -> localTables.putCheck(check, Source.API, false), changes -> {})) {
-            throw ApiException.notFound("ServiceID \"" + service + "\" does not exist");
-        }
+    }
+
+    /**
+     * Enables or disables maintenance mode. Enabling it a second time keeps the original reason.
+     * The limits on the heap and on the number of checks do not apply.
+     *
+     * @param serviceId the ID of a service, or an empty string for the node
+     * @param reason the check's notes, or an empty string for Consul's default message
+     * @throws ApiException NOT_FOUND if the service does not exist
+     */
+    public void setMaintenance(Authorizer caller, String serviceId, boolean enable, String reason) {
+        var authority = new Authority.Caller(caller);
+        change(
+                () -> MaintenanceMode.set(localTables, authority, serviceId, enable, reason),
+                changes -> {});
     }
 
     /** Rejects a registration if more than seven eighths of the heap are in use. */
@@ -280,15 +302,11 @@ public final class LocalState implements AutoCloseable {
         }
     }
 
-    /**
-     * Rejects new checks that would exceed the per-service limit. Maintenance checks and updates to
-     * existing checks do not count as new.
-     */
+    /** Rejects new checks that would exceed the per-service limit. */
     private void enforceCheckLimit(String serviceId, List<CheckDefinition> newChecks) {
         LocalService service = localTables.serviceEntry(serviceId);
         long added =
                 newChecks.stream()
-                        .filter(check -> !HealthCheck.isMaintenance(check.id()))
                         .map(check -> localTables.checksDefinedAs(check.id()).stream())
                         .filter(known -> known.noneMatch(check -> check.belongsTo(serviceId)))
                         .count();
@@ -300,73 +318,70 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Returns the checks whose definition specifies the given ID, ignoring case. There can be
-     * several, because different services may define checks with the same ID.
+     * Runs a check immediately. If several services define a check with this ID, the check is
+     * selected as in {@link #removeCheck}.
+     *
+     * @return false if the check does not exist
+     * @throws ApiException BAD_REQUEST if the check does not run on an interval
      */
-    public List<HealthCheck> checksNamed(String checkId) {
+    public boolean runCheck(Authorizer caller, String checkId) {
         awaitLoaded();
-        return localTables.checksNamed(checkId);
-    }
-
-    public boolean hasCheck(String checkId) {
-        awaitLoaded();
-        return !localTables.checksDefinedAs(checkId).isEmpty();
-    }
-
-    /**
-     * Runs a check immediately. Returns false if the check does not exist or does not run on an
-     * interval.
-     */
-    public boolean runCheck(String checkId) {
-        awaitLoaded();
-        LocalCheck check = localTables.checkEntry(checkId);
-        CheckScheduler.Job job = check == null ? null : localTables.withLock(() -> check.job);
-        return job != null && job.runNow();
+        CheckScheduler.Job job;
+        synchronized (localTables) {
+            List<LocalCheck> found =
+                    localTables.writableChecks(new Authority.Caller(caller), checkId);
+            if (found.isEmpty()) {
+                return false;
+            }
+            job = found.getFirst().job;
+        }
+        if (job == null || !job.runNow()) {
+            throw ApiException.badRequest(
+                    "Check \"%s\" cannot be run on demand because it has no interval", checkId);
+        }
+        return true;
     }
 
     /**
      * Removes a check. Returns false if the check does not exist. If several services define a
-     * check with this ID, only one check is removed. The check that has exactly this ID takes
-     * precedence. If there is none, the first check that was renamed to {@code ID@SERVICE} or
-     * {@code ID@node} is removed.
+     * check with this ID, only one of those that the caller may write is removed. The check that
+     * has exactly this ID takes precedence over those that were renamed.
      */
-    public boolean removeCheck(String checkId) {
-        awaitLoaded();
-        List<LocalCheck> found = localTables.checksDefinedAs(checkId);
-        if (found.isEmpty()) {
-            return false;
-        }
-        CheckDefinition check = found.getFirst().definition;
-        return change(check.serviceId(), () -> localTables.removeCheck(check.id()), changes -> {});
+    public boolean removeCheck(Authorizer caller, String checkId) {
+        return change(
+                () -> localTables.removeCheck(new Authority.Caller(caller), checkId),
+                changes -> {});
     }
 
     /**
-     * Applies a change to a service, or to the node if {@code serviceId} is empty. Blocks until the
-     * change is durable and a push to the catalog has been attempted.
+     * Applies a change with {@link LocalChecks#change}. Blocks until the change is durable and a
+     * push to the catalog has been attempted.
      *
      * @return false if there was nothing to change
      */
     private boolean change(
-            String serviceId,
-            Supplier<LocalTables.@Nullable ChangeSet> change,
-            Consumer<LocalStore.Changes> serviceRows) {
-        CompletionStage<Long> submitted = localChecks.change(change, serviceRows);
-        if (submitted == null) {
+            Supplier<@Nullable ChangeSet> change, Consumer<LocalStore.Changes> serviceRows) {
+        awaitLoaded();
+        LocalChecks.Applied applied = localChecks.change(change, serviceRows);
+        if (applied == null) {
             return false;
         }
         if (!config.node().server()) {
             // On a client agent, start the fsync now, so that it runs in parallel with the push to
             // the catalog. A server does not need this, because the push causes an fsync of the
             // Raft log, which also covers this write.
-            CompletableFuture.runAsync(() -> store.sync(submitted), Thread::startVirtualThread);
+            CompletableFuture.runAsync(
+                    () -> store.sync(applied.write()), Thread::startVirtualThread);
         }
-        catalogSync.syncNow(LocalTables.group(serviceId));
-        store.sync(submitted);
+        applied.groups().forEach(catalogSync::syncNow);
+        store.sync(applied.write());
         return true;
     }
 
     /**
-     * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit.
+     * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit. If
+     * several services define a check with this ID, the update applies to each one that the caller
+     * may write.
      *
      * <p>If the status or the output has changed, this method blocks. It first attempts a sync to
      * the catalog if a leader is known, and then waits up to 500 ms for the database write.
@@ -374,34 +389,20 @@ public final class LocalState implements AutoCloseable {
      * @param status {@code passing}, {@code warning} or {@code critical}
      * @throws ApiException REFUSED if there is no TTL check with this ID
      */
-    public void updateTtl(String checkId, String status, String output) {
+    public void updateTtl(Authorizer caller, String checkId, String status, String output) {
         awaitLoaded();
-        List<LocalCheck> checks = ttlChecks(checkId);
-        if (checks.isEmpty()) {
-            throw ApiException.rejected("CheckID \"" + checkId + "\" does not have associated TTL");
+        List<String> changedGroups =
+                localChecks.updateTtl(
+                        new Authority.Caller(caller), checkId, new CheckResult(status, output));
+        if (changedGroups.isEmpty()) {
+            return;
         }
-        boolean anyChanged = false;
-        for (LocalCheck check : checks) {
-            boolean changed = localChecks.updateTtl(check, new CheckResult(status, output));
-            anyChanged |= changed;
-            if (changed && !serverClient.leader().isEmpty()) {
-                catalogSync.syncNow(check.group());
-            }
+        if (!serverClient.leader().isEmpty()) {
+            changedGroups.forEach(catalogSync::syncNow);
         }
-        if (anyChanged) {
-            // Wait for the write, so that an acknowledged update survives if the process is
-            // killed. The wait is limited, because a hung disk must not delay the application's
-            // next update.
-            store.flushUnlessStalled();
-        }
-    }
-
-    /**
-     * Returns the TTL checks to update. If several services use the same check ID, an update
-     * applies to all of them.
-     */
-    private List<LocalCheck> ttlChecks(String checkId) {
-        return localTables.checksDefinedAs(checkId).stream().filter(LocalCheck::isTtl).toList();
+        // Wait for the write, so that an acknowledged update survives if the process is killed.
+        // The wait is limited, because a hung disk must not delay the application's next update.
+        store.flushUnlessStalled();
     }
 
     /**

@@ -2,11 +2,11 @@ package registry.agent.local;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -31,7 +31,8 @@ import registry.rpc.acl.Resource;
  * The in-memory tables of this node's services and checks, guarded by this object's lock. No I/O
  * happens under the lock. Instead, a method that changes a definition returns a {@link ChangeSet}.
  * The caller then starts and stops the affected checks, persists the change and syncs it to the
- * catalog.
+ * catalog. Such a method first checks all permissions with its {@link Authority}, so a denied
+ * change has no effect.
  *
  * <p>IDs are case-insensitive, as in the catalog. A <em>group</em> is the unit of anti-entropy.
  * Each service forms a group with its checks, named by the lowercase service ID. The node-level
@@ -43,17 +44,18 @@ final class LocalTables {
 
     static final String SERVICE_CONSUL = "consul";
 
+    /** The order of IDs. It ignores case in exactly the way that the catalog and the store do. */
+    static final Comparator<String> ID_ORDER = Comparator.comparing(LocalTables::group);
+
     private static final String ANONYMOUS_SECRET = "anonymous";
 
     private final Function<LocalState.Source, String> serviceToken;
 
     @GuardedBy("this")
-    private final SortedMap<String, LocalService> services =
-            new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    private final SortedMap<String, LocalService> services = new TreeMap<>(ID_ORDER);
 
     @GuardedBy("this")
-    private final SortedMap<String, LocalCheck> checks =
-            new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+    private final SortedMap<String, LocalCheck> checks = new TreeMap<>(ID_ORDER);
 
     @GuardedBy("this")
     private final Set<String> nodeChecks = new HashSet<>();
@@ -71,50 +73,12 @@ final class LocalTables {
         this.node = node;
     }
 
-    /**
-     * The services and checks that were affected by one change to the tables.
-     *
-     * @param service the service that was added, replaced or removed, or null if only a check
-     *     changed
-     * @param removed the checks that were removed or replaced
-     * @param created the checks that were added, including replacements
-     * @param again the checks that were registered again with an unchanged definition
-     */
-    record ChangeSet(
-            @Nullable LocalService service,
-            List<LocalCheck> removed,
-            List<LocalCheck> created,
-            List<LocalCheck> again) {
-        ChangeSet(@Nullable LocalService service) {
-            this(service, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-        }
-
-        /** Adds the checks of a later change. Does nothing if {@code later} is null. */
-        void append(@Nullable ChangeSet later) {
-            if (later != null) {
-                created.removeAll(later.removed);
-                removed.addAll(later.removed);
-                created.addAll(later.created);
-                again.addAll(later.again);
-            }
-        }
-
-        /**
-         * Returns the affected service and checks as catalog entries, keyed by group name. A group
-         * is a service with its checks, or the node-level checks.
-         */
-        Map<String, SyncEntry> touched() {
-            return SyncEntry.byGroup(
-                    service == null ? List.of() : List.of(ServiceMapper.nodeService(service.view)),
-                    Stream.of(removed, created, again)
-                            .flatMap(List::stream)
-                            .map(check -> check.view)
-                            .toArray(HealthCheck[]::new));
-        }
-    }
-
     static String group(String serviceId) {
         return serviceId.toLowerCase(Locale.ROOT);
+    }
+
+    static boolean isSameId(String one, String other) {
+        return ID_ORDER.compare(one, other) == 0;
     }
 
     synchronized void node(Node changed) {
@@ -145,9 +109,36 @@ final class LocalTables {
         return checks.get(id);
     }
 
-    /** Returns the {@link HealthCheck} of each check that {@link #checksDefinedAs} finds. */
-    synchronized List<HealthCheck> checksNamed(String id) {
-        return checksDefinedAs(id).stream().map(check -> check.view).toList();
+    /**
+     * Returns the permission that changes to a service or its checks require. If no service has the
+     * ID, this is the permission for the node and its checks.
+     */
+    synchronized Permission writePermission(String serviceId) {
+        LocalService service = services.get(serviceId);
+        return service == null
+                ? Permission.write(Resource.NODE, node.node())
+                : Permission.write(Resource.SERVICE, service.definition.name());
+    }
+
+    /**
+     * Returns the checks among {@link #checksDefinedAs} that the authority may change. Another
+     * service that uses the same ID thus cannot get a request denied.
+     *
+     * @return an empty list only if there is no such check
+     * @throws registry.api.ApiException FORBIDDEN if the authority may change none of them
+     */
+    synchronized List<LocalCheck> writableChecks(Authority authority, String id) {
+        List<LocalCheck> all = checksDefinedAs(id);
+        List<LocalCheck> writable =
+                all.stream().filter(check -> authority.allows(writePermission(check))).toList();
+        if (writable.isEmpty() && !all.isEmpty()) {
+            authority.require(writePermission(all.getFirst()), id);
+        }
+        return writable;
+    }
+
+    private Permission writePermission(LocalCheck check) {
+        return writePermission(check.definition.serviceId());
     }
 
     /**
@@ -159,7 +150,7 @@ final class LocalTables {
         Stream.ofNullable(checks.get(id)).forEach(all::add);
         // Add the checks that were renamed to ID@SERVICE or ID@node; see CheckIds.qualifiedId().
         for (LocalCheck other : checks.subMap(id + "@", id + "@\uffff").values()) {
-            if (CheckIds.originalId(other.definition).equalsIgnoreCase(id)) {
+            if (isSameId(CheckIds.originalId(other.definition), id)) {
                 all.add(other);
             }
         }
@@ -258,10 +249,38 @@ final class LocalTables {
     private CheckDefinition withUniqueId(CheckDefinition definition) {
         String qualifiedId = CheckIds.qualifiedId(definition);
         LocalCheck other = checks.get(definition.id());
-        return checks.containsKey(qualifiedId)
+        LocalCheck renamed = checks.get(qualifiedId);
+        return renamed != null && renamed.belongsTo(definition.serviceId())
                         || other != null && !other.belongsTo(definition.serviceId())
                 ? definition.withIdentity(qualifiedId, definition.name(), definition.serviceId())
                 : definition;
+    }
+
+    /** Requires write permission on the check that a definition would replace, if there is one. */
+    @GuardedBy("this")
+    private void authorizeReplacement(Authority authority, CheckDefinition definition) {
+        LocalCheck replaced = checks.get(definition.id());
+        if (replaced != null) {
+            authority.require(writePermission(replaced), definition.id());
+        }
+    }
+
+    @GuardedBy("this")
+    private void authorize(
+            Authority authority, ServiceDefinition service, List<CheckDefinition> embedded) {
+        List<String> names = new ArrayList<>(List.of(service.name()));
+        names.addAll(NodeService.proxyDestinations(service.kind(), service.proxy()));
+        if (isSameId(service.id(), SERVICE_CONSUL)) {
+            // In the catalog, this ID belongs to the instance that the leader adds for a server.
+            names.add(SERVICE_CONSUL);
+        }
+        names.forEach(name -> authority.require(Permission.write(Resource.SERVICE, name), name));
+        if (services.containsKey(service.id())) {
+            authority.require(writePermission(service.id()), service.id());
+        }
+        for (CheckDefinition check : embedded) {
+            authorizeReplacement(authority, check);
+        }
     }
 
     /**
@@ -270,19 +289,19 @@ final class LocalTables {
      * @param definitions the embedded checks, whose IDs must already be set
      * @param replace whether to remove the service's existing checks that are not in {@code
      *     definitions}. The maintenance check is always kept.
-     * @param isReload whether the change comes from a configuration reload. If true, embedded
-     *     checks that were deleted from the configuration are removed, and unchanged checks are not
-     *     run again.
      */
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")
     synchronized ChangeSet putService(
+            Registrant registrant,
             ServiceDefinition definition,
             List<CheckDefinition> definitions,
-            LocalState.Source source,
-            boolean replace,
-            boolean isReload) {
+            boolean replace) {
         List<CheckDefinition> embedded = definitions.stream().map(this::withUniqueId).toList();
+        authorize(registrant.authority(), definition, embedded);
+        registrant.admission().run();
+
+        LocalState.Source source = registrant.source();
         LocalService old = services.remove(definition.id());
         var entry = new LocalService(definition, source, node.datacenter());
         services.put(definition.id(), entry);
@@ -291,12 +310,18 @@ final class LocalTables {
         Set<String> embeddedIds = new HashSet<>();
         embedded.forEach(check -> embeddedIds.add(group(check.id())));
         if (old != null) {
+            boolean isTakeover = LocalService.isTakeover(old.definition, definition);
             for (String checkId : List.copyOf(old.checkIds)) {
                 LocalCheck check = entry(checkId);
-                boolean removable = replace || isReload && check.embedded && check.source == source;
-                if (removable
-                        && !embeddedIds.contains(group(checkId))
-                        && !HealthCheck.isMaintenance(checkId)) {
+                boolean removable =
+                        replace
+                                || registrant.isReload()
+                                        && check.embedded
+                                        && check.source == source;
+                if (isTakeover
+                        || removable
+                                && !embeddedIds.contains(group(checkId))
+                                && check.source != LocalState.Source.MAINTENANCE) {
                     changeSet.removed().add(remove(check));
                 } else {
                     entry.checkIds.add(checkId);
@@ -305,7 +330,7 @@ final class LocalTables {
             }
         }
         for (CheckDefinition check : embedded) {
-            putCheck(entry, check, source, true, isReload, changeSet);
+            putCheck(registrant, entry, check, true, changeSet);
         }
         return changeSet;
     }
@@ -314,34 +339,45 @@ final class LocalTables {
      * Adds or replaces a check that is defined outside a service definition. Returns null if the
      * check refers to a service that does not exist.
      */
-    synchronized @Nullable ChangeSet putCheck(
-            CheckDefinition definition, LocalState.Source source, boolean isReload) {
+    synchronized @Nullable ChangeSet putCheck(Registrant registrant, CheckDefinition requested) {
         LocalService service = null;
-        if (!definition.serviceId().isEmpty()) {
-            service = services.get(definition.serviceId());
+        if (!requested.serviceId().isEmpty()) {
+            service = services.get(requested.serviceId());
             if (service == null) {
                 return null;
             }
         }
+        // A maintenance check needs its exact ID, so it replaces any check that has this ID.
+        CheckDefinition definition =
+                registrant.source() == LocalState.Source.MAINTENANCE
+                        ? requested
+                        : withUniqueId(requested);
+        Permission permission = writePermission(definition.serviceId());
+        registrant
+                .authority()
+                .require(permission, service == null ? permission.name() : definition.serviceId());
+        authorizeReplacement(registrant.authority(), definition);
+        registrant.admission().run();
+
         var changeSet = new ChangeSet(null);
-        putCheck(service, withUniqueId(definition), source, false, isReload, changeSet);
+        putCheck(registrant, service, definition, false, changeSet);
         return changeSet;
     }
 
     @GuardedBy("this")
     private void putCheck(
+            Registrant registrant,
             @Nullable LocalService service,
             CheckDefinition definition,
-            LocalState.Source source,
             boolean embedded,
-            boolean isReload,
             ChangeSet changeSet) {
+        LocalState.Source source = registrant.source();
         LocalCheck old = checks.get(definition.id());
         if (old != null
                 && old.definition.equals(definition)
                 && old.source == source
                 && old.embedded == embedded) {
-            if (!isReload) {
+            if (!registrant.isReload()) {
                 changeSet.again().add(old);
             }
             return;
@@ -350,7 +386,9 @@ final class LocalTables {
         HealthCheck view = ServiceMapper.healthCheck(definition, node.node(), serviceView);
         var entry = new LocalCheck(definition, source, embedded, view);
         if (old != null) {
-            entry.inheritState(old);
+            if (source != LocalState.Source.MAINTENANCE) {
+                entry.inheritState(old);
+            }
             changeSet.removed().add(remove(old));
         }
         checks.put(definition.id(), entry);
@@ -365,23 +403,26 @@ final class LocalTables {
         changeSet.created().add(entry);
     }
 
-    synchronized @Nullable ChangeSet removeService(String id) {
-        LocalService entry = services.remove(id);
+    synchronized @Nullable ChangeSet removeService(Authority authority, String id) {
+        LocalService entry = services.get(id);
         if (entry == null) {
             return null;
         }
+        authority.require(writePermission(id), id);
+        services.remove(id);
         ChangeSet changeSet = new ChangeSet(entry);
         List.copyOf(entry.checkIds).forEach(check -> changeSet.removed().add(remove(entry(check))));
         return changeSet;
     }
 
-    synchronized @Nullable ChangeSet removeCheck(String id) {
-        LocalCheck entry = checks.get(id);
-        if (entry == null) {
+    /** Removes the first of the {@link #writableChecks}. Returns null if there is none. */
+    synchronized @Nullable ChangeSet removeCheck(Authority authority, String id) {
+        List<LocalCheck> found = writableChecks(authority, id);
+        if (found.isEmpty()) {
             return null;
         }
         ChangeSet changeSet = new ChangeSet(null);
-        changeSet.removed().add(remove(entry));
+        changeSet.removed().add(remove(found.getFirst()));
         return changeSet;
     }
 

@@ -1,63 +1,80 @@
 package registry.agent.local;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
-import registry.api.AgentService;
+import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
+import registry.rpc.acl.Permission;
+import registry.server.rpc.FieldLimits;
 
 /**
- * Maintenance mode for the node or a service, implemented as a check that is always critical.
- * Enabling maintenance a second time has no effect and keeps the original reason.
+ * Maintenance mode for the node or a service, implemented as a check that is always critical. The
+ * agent recognizes this check by {@link Source#MAINTENANCE}, and readers of the catalog by its ID.
  */
-public record MaintenanceMode(LocalState local) {
+final class MaintenanceMode {
     private static final String NO_REASON =
             "Maintenance mode is enabled for this %s, but no reason was provided. This is a default message.";
 
-    /**
-     * Enables or disables node maintenance. An empty reason is replaced by Consul's default
-     * message.
-     */
-    public void setForNode(boolean enable, String reason) {
-        set(enable, HealthCheck.NODE_MAINTENANCE, "Node", reason, "");
-    }
+    private MaintenanceMode() {}
 
-    /**
-     * Enables or disables maintenance for a service.
-     *
-     * @throws ApiException NOT_FOUND if the service does not exist
-     */
-    public void setForService(String serviceId, boolean enable, String reason) {
-        String id =
-                local.service(serviceId)
-                        .map(AgentService::id)
-                        .orElseThrow(() ->
-                                ApiException.notFound(
-                                        "No service registered with ID \"" + serviceId + "\""));
-        set(enable, HealthCheck.SERVICE_MAINTENANCE_PREFIX + id, "Service", reason, id);
-    }
-
-    private void set(
-            boolean enable, String checkId, String targetType, String reason, String serviceId) {
-        boolean enabled = local.hasCheck(checkId);
-        if (enable && !enabled) {
-            String notes =
-                    reason.isEmpty()
-                            ? NO_REASON.formatted(targetType.toLowerCase(Locale.ROOT))
-                            : reason;
-            CheckDefinition maintenance =
-                    Json.of(
-                            CheckDefinition.class,
-                            json ->
-                                    json.put("ID", checkId)
-                                            .put("Name", targetType + " Maintenance Mode")
-                                            .put("Notes", notes)
-                                            .put("ServiceID", serviceId)
-                                            .put("Status", HealthCheck.CRITICAL));
-            local.addCheck(maintenance);
-        } else if (!enable && enabled) {
-            local.removeCheck(checkId);
+    /** Implements {@link LocalState#setMaintenance}. Returns null if nothing has changed. */
+    static @Nullable ChangeSet set(
+            LocalTables tables,
+            Authority authority,
+            String serviceId,
+            boolean enable,
+            String reason) {
+        synchronized (tables) {
+            LocalService service = tables.serviceEntry(serviceId);
+            if (service == null && !serviceId.isEmpty()) {
+                throw ApiException.notFound("No service registered with ID \"" + serviceId + "\"");
+            }
+            Permission permission = tables.writePermission(serviceId);
+            authority.require(permission, service == null ? permission.name() : serviceId);
+            CheckDefinition check =
+                    definition(service == null ? "" : service.definition.id(), reason);
+            LocalCheck existing = tables.checkEntry(check.id());
+            if (!enable) {
+                return existing == null ? null : tables.removeCheck(authority, check.id());
+            }
+            if (existing != null && existing.source == Source.MAINTENANCE) {
+                return null;
+            }
+            Runnable admission =
+                    () -> FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
+            return tables.putCheck(
+                    new Registrant(authority, Source.MAINTENANCE, false, admission), check);
         }
+    }
+
+    /**
+     * Returns the source of a check from the database. The check registration routes accept neither
+     * a maintenance ID nor a check without a type, so only this class can have stored both.
+     */
+    static Source sourceOfStored(CheckDefinition check) {
+        return check.type().isEmpty() && HealthCheck.isMaintenance(check.id())
+                ? Source.MAINTENANCE
+                : Source.API;
+    }
+
+    private static CheckDefinition definition(String serviceId, String reason) {
+        String target = serviceId.isEmpty() ? "Node" : "Service";
+        String id =
+                serviceId.isEmpty()
+                        ? HealthCheck.NODE_MAINTENANCE
+                        : HealthCheck.SERVICE_MAINTENANCE_PREFIX + serviceId;
+        String notes =
+                reason.isEmpty() ? NO_REASON.formatted(target.toLowerCase(Locale.ROOT)) : reason;
+        return Json.of(
+                CheckDefinition.class,
+                json ->
+                        json.put("ID", id)
+                                .put("Name", target + " Maintenance Mode")
+                                .put("Notes", notes)
+                                .put("ServiceID", serviceId)
+                                .put("Status", HealthCheck.CRITICAL));
     }
 }

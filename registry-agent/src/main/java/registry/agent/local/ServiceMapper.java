@@ -96,7 +96,7 @@ final class ServiceMapper {
                     c.name = check.name();
                     c.status = check.status().isEmpty() ? HealthCheck.CRITICAL : check.status();
                     c.notes = check.notes();
-                    c.type = HealthCheck.isMaintenance(c.checkId) ? "maintenance" : check.type();
+                    c.type = check.type();
                     c.interval = formatDuration(check.interval());
                     c.timeout = formatDuration(check.timeout());
                 });

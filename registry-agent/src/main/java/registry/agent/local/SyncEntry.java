@@ -17,7 +17,7 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
     static final SyncEntry EMPTY = of(null, List.of());
 
     static SyncEntry of(@Nullable NodeService service, List<HealthCheck> checks) {
-        var byId = new TreeMap<String, HealthCheck>(String.CASE_INSENSITIVE_ORDER);
+        var byId = new TreeMap<String, HealthCheck>(LocalTables.ID_ORDER);
         checks.forEach(check -> byId.put(check.checkId(), check));
         return new SyncEntry(service, byId);
     }

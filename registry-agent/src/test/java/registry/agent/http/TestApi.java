@@ -22,6 +22,8 @@ import registry.agent.local.LocalState;
 import registry.agent.local.LocalStore;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.ProcessMetrics;
+import registry.agent.token.AgentTokenClient;
+import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
 import registry.rpc.ServerClient;
@@ -61,7 +63,7 @@ final class TestApi implements AutoCloseable {
                         config,
                         config.catalogNode("11111111-2222-3333-4444-555555555501"),
                         new LocalStore(store),
-                        servers,
+                        new AgentTokenClient(servers, () -> tokens.secret(AgentTokenType.AGENT)),
                         source -> "",
                         timers,
                         new Random(1));

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.rpc.acl.Authorizer.ALLOW_ALL;
 
 import java.nio.file.Path;
 import java.time.Duration;
@@ -142,16 +143,16 @@ class CatalogSyncTest {
         assertThat(servers.services("n1").get("web").tags()).containsExactly("other");
 
         // An explicit re-registration replaces the tags adopted from the catalog.
-        restarted.addService(service("web", "web", 80, List.of("new"), true), false);
+        restarted.addService(ALLOW_ALL, service("web", "web", 80, List.of("new"), true), false);
         assertThat(servers.services("n1").get("web").tags()).containsExactly("new");
     }
 
     @Test
     void keepsTagsRegisteredWhileServersAreDown() throws Exception {
         LocalState state = open(NO_DEFINITIONS);
-        state.addService(service("web", "web", 80, List.of("old"), true), false);
+        state.addService(ALLOW_ALL, service("web", "web", 80, List.of("old"), true), false);
         servers.down();
-        state.addService(service("web", "web", 80, List.of("new"), true), false);
+        state.addService(ALLOW_ALL, service("web", "web", 80, List.of("new"), true), false);
         servers.up();
 
         await().atMost(20, SECONDS)
@@ -171,7 +172,7 @@ class CatalogSyncTest {
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").get("t").serviceId().equals("b"));
         // By the time this registration returns, the changes from the reload have been pushed.
-        state.addService(service("c", "c"), false);
+        state.addService(ALLOW_ALL, service("c", "c"), false);
         assertThat(servers.checks("n1")).containsOnlyKeys("t");
     }
 
@@ -187,7 +188,7 @@ class CatalogSyncTest {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
         for (String status : List.of("passing", "warning", "critical", "passing")) {
-            state.updateTtl("t", status, "");
+            state.updateTtl(ALLOW_ALL, "t", status, "");
             assertThat(servers.status("n1", "t")).isEqualTo(status);
         }
     }
@@ -199,10 +200,10 @@ class CatalogSyncTest {
                 open(files(service("bad", "bad"), service("good", "good", Checks.ttl("t", TTL))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
 
-        state.updateTtl("t", "passing", "");
+        state.updateTtl(ALLOW_ALL, "t", "passing", "");
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
         servers.rejectService("");
-        state.addService(service("bad", "bad"), false);
+        state.addService(ALLOW_ALL, service("bad", "bad"), false);
         assertThat(servers.services("n1")).containsKeys("bad", "good");
     }
 
@@ -266,12 +267,12 @@ class CatalogSyncTest {
         servers.rejectService("bad");
         LocalState state = open(files(service("good", "good")));
         state.onRejections(reported::set);
-        state.addService(service("bad", "Bad one"), false);
+        state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         // Wait for the listener, because the anti-entropy thread may push the service first and
         // call the listener only after addService() has returned.
         await().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
         servers.rejectService("");
-        state.addService(service("bad", "Bad one"), false);
+        state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         await().until(() -> reported.get().isEmpty());
     }
 
@@ -281,7 +282,7 @@ class CatalogSyncTest {
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
         servers.denyNodeUpdates();
         servers.registerExternally("n1", instance("web", List.of()));
-        state.updateTtl("t", "critical", "");
+        state.updateTtl(ALLOW_ALL, "t", "critical", "");
         assertThat(servers.status("n1", "t")).isEqualTo("critical");
     }
 
@@ -296,9 +297,9 @@ class CatalogSyncTest {
     @Test
     void reregistersDeletedServiceWhenCheckIsAdded() throws Exception {
         LocalState state = open(NO_DEFINITIONS);
-        state.addService(service("web", "web", Checks.ttl("t", TTL)), false);
+        state.addService(ALLOW_ALL, service("web", "web", Checks.ttl("t", TTL)), false);
         servers.deregisterExternally("n1", "web", "");
-        state.addCheck(Checks.onService(Checks.ttl("u", TTL), "web"));
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("u", TTL), "web"));
 
         assertThat(servers.services("n1")).containsKey("web");
         assertThat(servers.checks("n1")).containsKey("u");
@@ -329,13 +330,13 @@ class CatalogSyncTest {
     void pushesNothingWhenStateIsUnchanged() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
-        state.updateTtl("t", "passing", "");
+        state.updateTtl(ALLOW_ALL, "t", "passing", "");
         // The first sync pushes the node concurrently with the service. Registering a node-level
         // check waits for that push, so that it is not counted below.
-        state.addCheck(Checks.ttl("node", TTL));
+        state.addCheck(ALLOW_ALL, Checks.ttl("node", TTL));
         long before = servers.callCount();
         for (int i = 0; i < 50; i++) {
-            state.updateTtl("t", "passing", "");
+            state.updateTtl(ALLOW_ALL, "t", "passing", "");
             servers.registerExternally("n2", instance("noise" + i, List.of()));
         }
 
@@ -353,7 +354,7 @@ class CatalogSyncTest {
         long begin = System.nanoTime();
         long last = begin;
         for (int port = 1; last - begin < 1_500_000_000L; port++) {
-            state.addService(service("web", "web", port, List.of(), false), false);
+            state.addService(ALLOW_ALL, service("web", "web", port, List.of(), false), false);
             long now = System.nanoTime();
             pauses += now - last > 100_000_000L ? 1 : 0;
             last = now;

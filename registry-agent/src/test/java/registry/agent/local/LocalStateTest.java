@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.rpc.acl.Authorizer.ALLOW_ALL;
 
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -44,7 +45,6 @@ class LocalStateTest {
     @TempDir Path dir;
     private LocalFixture local;
     private LocalState state;
-    private MaintenanceMode maintenance;
 
     @BeforeEach
     void open() throws Exception {
@@ -62,11 +62,10 @@ class LocalStateTest {
         }
         local = LocalFixture.open(dir, servers, timers, files);
         state = local.state;
-        maintenance = new MaintenanceMode(state);
     }
 
     private void add(ServiceDefinition service) {
-        state.addService(service, false);
+        state.addService(ALLOW_ALL, service, false);
     }
 
     /**
@@ -100,7 +99,7 @@ class LocalStateTest {
     void blocksLinkLocalTargetsOnlyForApiChecks() throws Exception {
         String metadata = "169.254.169.254:80";
         open(files(Checks.tcp("of a file", TTL, metadata)));
-        state.addCheck(Checks.tcp("of the API", TTL, metadata));
+        state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, metadata));
         timers.advance(Duration.ofSeconds(1));
         await().atMost(20, SECONDS)
                 .until(() ->
@@ -187,7 +186,7 @@ class LocalStateTest {
         Runnable unwatch = state.watchServices(notifications::incrementAndGet);
         add(service("web", "web"));
         add(service("other", "web"));
-        state.removeService("web");
+        state.removeService(ALLOW_ALL, "web");
         assertThat(notifications).hasValue(3);
 
         unwatch.run();
@@ -202,18 +201,19 @@ class LocalStateTest {
 
         assertThat(state.services()).containsOnlyKeys("wEB");
         assertThat(state.checks()).containsOnlyKeys("service:wEB");
-        assertThat(state.removeService("WEB")).isTrue();
+        assertThat(state.removeService(ALLOW_ALL, "WEB")).isTrue();
         assertThat(state.checks()).isEmpty();
     }
 
     @Test
     void keepsExistingChecksUnlessReplaceIsRequested() {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
-        maintenance.setForService("web", true, "why");
+        state.setMaintenance(ALLOW_ALL, "web", true, "why");
         add(service("web", "web"));
         assertThat(state.checks()).containsOnlyKeys("a", "b", "_service_maintenance:web");
 
-        state.addService(service("web", "web", Checks.ttl("b", TTL), Checks.ttl("c", TTL)), true);
+        state.addService(
+                ALLOW_ALL, service("web", "web", Checks.ttl("b", TTL), Checks.ttl("c", TTL)), true);
         assertThat(state.checks()).containsOnlyKeys("b", "c", "_service_maintenance:web");
         assertThat(servers.checks("n1")).containsOnlyKeys("b", "c", "_service_maintenance:web");
     }
@@ -231,9 +231,9 @@ class LocalStateTest {
             ServiceDefinition web = service("web", "web", open, Checks.ttl("t", TTL));
             CheckDefinition alone = Checks.onService(Checks.ttl("alone", TTL), "web");
             state.reload(files(web));
-            state.addCheck(alone);
-            state.updateTtl("t", "passing", "fine");
-            state.updateTtl("alone", "warning", "hm");
+            state.addCheck(ALLOW_ALL, alone);
+            state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
+            state.updateTtl(ALLOW_ALL, "alone", "warning", "hm");
             timers.advance(Duration.ofSeconds(1));
             server.accept().close();
             await().atMost(20, SECONDS).until(() -> status("open").equals("passing"));
@@ -242,7 +242,7 @@ class LocalStateTest {
             for (int times = 0; times < 3; times++) {
                 timers.advance(TTL.minusSeconds(2));
                 add(web);
-                state.addCheck(alone);
+                state.addCheck(ALLOW_ALL, alone);
                 assertThat(state.checks()).isEqualTo(health);
                 assertThat(servers.status("n1", "t")).isEqualTo("passing");
                 // The check runs again promptly, because the service may have just been restarted.
@@ -257,7 +257,7 @@ class LocalStateTest {
     @Test
     void redefinedCheckKeepsStateUntilNextResult() {
         add(service("web", "web", Checks.ttl("a", TTL)));
-        state.updateTtl("a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
         add(service("web", "web", Checks.ttl("a", TTL.plusSeconds(1))));
 
         assertThat(status("a")).isEqualTo("passing");
@@ -268,15 +268,15 @@ class LocalStateTest {
     void qualifiesDuplicateCheckIdsAcrossServices() throws Exception {
         add(service("a", "a", ttl("ping")));
         add(service("b", "b", ttl("ping")));
-        state.addCheck(Checks.onService(ttl("alive"), "a"));
-        state.addCheck(Checks.onService(ttl("alive"), "b"));
-        state.addCheck(ttl("alive"));
+        state.addCheck(ALLOW_ALL, Checks.onService(ttl("alive"), "a"));
+        state.addCheck(ALLOW_ALL, Checks.onService(ttl("alive"), "b"));
+        state.addCheck(ALLOW_ALL, ttl("alive"));
         String[] all = {"alive", "alive@b", "alive@node", "ping", "ping@b"};
         assertThat(state.checks()).containsOnlyKeys(all);
 
         // Two checks were defined with the ID "ping", so a TTL update for that ID applies to both.
         // Otherwise "ping@b" would expire even though its application sends updates.
-        state.updateTtl("ping", "passing", "");
+        state.updateTtl(ALLOW_ALL, "ping", "passing", "");
         assertThat(state.checks().get("ping").status()).isEqualTo("passing");
         assertThat(state.checks().get("ping@b").status()).isEqualTo("passing");
 
@@ -285,9 +285,9 @@ class LocalStateTest {
         assertThat(state.checks()).containsOnlyKeys(all);
         add(service("b", "b", ttl("ping")));
         assertThat(state.checks()).containsOnlyKeys(all);
-        assertThat(state.removeService("a")).isTrue();
+        assertThat(state.removeService(ALLOW_ALL, "a")).isTrue();
         assertThat(state.checks()).containsOnlyKeys("alive@b", "alive@node", "ping@b");
-        assertThat(state.removeCheck("ping")).isTrue();
+        assertThat(state.removeCheck(ALLOW_ALL, "ping")).isTrue();
         assertThat(state.checks()).containsOnlyKeys("alive@b", "alive@node");
     }
 
@@ -297,7 +297,7 @@ class LocalStateTest {
         CheckDefinition b = Checks.onService(ttl("alive"), "b");
         var services = List.of(service("a", "a"), service("b", "b"));
         state.reload(new Definitions(services, List.of(a, b), List.of()));
-        state.updateTtl("alive", "passing", "");
+        state.updateTtl(ALLOW_ALL, "alive", "passing", "");
         state.reload(new Definitions(services, List.of(a, b), List.of()));
         assertThat(state.checks()).containsOnlyKeys("alive", "alive@b");
         assertThat(state.checks().values()).allMatch(check -> check.status().equals("passing"));
@@ -316,34 +316,35 @@ class LocalStateTest {
     void deregistersFromCatalogBeforeReturning() {
         add(service("web", "web", Checks.ttl("a", TTL)));
 
-        assertThat(state.removeService("web")).isTrue();
-        assertThat(state.removeService("web")).isFalse();
+        assertThat(state.removeService(ALLOW_ALL, "web")).isTrue();
+        assertThat(state.removeService(ALLOW_ALL, "web")).isFalse();
         assertThat(servers.services("n1")).isEmpty();
         assertThat(servers.checks("n1")).isEmpty();
     }
 
     @Test
     void standaloneCheckRequiresNodeOrExistingService() {
-        state.addCheck(Checks.ttl("node ttl", TTL, "passing"));
+        state.addCheck(ALLOW_ALL, Checks.ttl("node ttl", TTL, "passing"));
         assertThat(servers.status("n1", "node ttl")).isEqualTo("passing");
 
-        assertThatThrownBy(() -> state.addCheck(Checks.onService(Checks.ttl("x", TTL), "nope")))
+        assertThatThrownBy(() ->
+                        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("x", TTL), "nope")))
                 .isInstanceOf(ApiException.class)
                 .hasMessage("ServiceID \"nope\" does not exist");
 
         add(service("web", "web"));
-        state.addCheck(Checks.onService(Checks.ttl("x", TTL), "web"));
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("x", TTL), "web"));
         assertThat(state.checksOf("web").stream().map(HealthCheck::checkId))
                 .containsExactly("node ttl", "x");
-        assertThat(state.removeCheck("x")).isTrue();
-        assertThat(state.removeCheck("x")).isFalse();
+        assertThat(state.removeCheck(ALLOW_ALL, "x")).isTrue();
+        assertThat(state.removeCheck(ALLOW_ALL, "x")).isFalse();
         assertThat(servers.checks("n1")).containsOnlyKeys("node ttl");
     }
 
     @Test
     void syncsStatusChangeImmediately() {
         add(service("web", "web", Checks.ttl("a", TTL)));
-        state.updateTtl("a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
 
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "a").equals("passing"));
         assertThat(servers.checks("n1").get("a").output()).isEqualTo("fine");
@@ -353,12 +354,12 @@ class LocalStateTest {
     void defersSyncWhenOnlyOutputChanges() {
         awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
-        state.updateTtl("a", "passing", "one");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "one");
         // The first output of a check is synced immediately. Only later changes are deferred.
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").get("a").output().equals("one"));
         long before = servers.callCount();
-        state.updateTtl("a", "passing", "two");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "two");
         timers.advance(Duration.ofSeconds(140));
         assertThat(servers.callCount()).isEqualTo(before);
         assertThat(state.checks().get("a").output()).isEqualTo("two");
@@ -370,34 +371,34 @@ class LocalStateTest {
 
     @Test
     void truncatesLongOutput() {
-        state.addCheck(Checks.ttl("a", TTL));
-        state.updateTtl("a", "passing", "x".repeat(5000));
+        state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
+        state.updateTtl(ALLOW_ALL, "a", "passing", "x".repeat(5000));
         assertThat(state.checks().get("a").output())
                 .hasSize(4130)
                 .endsWith("x ... (captured 4096 of 5000 bytes)");
 
-        state.addCheck(Checks.sized("b", TTL, 5));
-        state.updateTtl("b", "passing", "ab€cd");
+        state.addCheck(ALLOW_ALL, Checks.sized("b", TTL, 5));
+        state.updateTtl(ALLOW_ALL, "b", "passing", "ab€cd");
         assertThat(state.checks().get("b").output()).isEqualTo("ab€ ... (captured 5 of 7 bytes)");
-        state.updateTtl("b", "passing", "abc€d");
+        state.updateTtl(ALLOW_ALL, "b", "passing", "abc€d");
         assertThat(state.checks().get("b").output()).isEqualTo("abc ... (captured 5 of 7 bytes)");
     }
 
     @Test
     void discardsOutputWhenConfigured() {
-        state.addCheck(Checks.ttl("a", TTL));
+        state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
         state.discardCheckOutput(true);
-        state.updateTtl("a", "passing", "noise");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "noise");
 
         assertThat(state.checks().get("a").output()).isEmpty();
     }
 
     @Test
     void expiredTtlCheckTurnsCriticalWithLastOutput() {
-        state.addCheck(Checks.ttl("a", TTL));
-        state.updateTtl("a", "passing", "fine");
+        state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
         timers.advance(TTL.minusMillis(1));
-        state.updateTtl("a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
         timers.advance(TTL.minusMillis(1));
         assertThat(status("a")).isEqualTo("passing");
 
@@ -413,7 +414,7 @@ class LocalStateTest {
         String text =
                 "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true";
 
-        assertThatThrownBy(() -> state.addCheck(check))
+        assertThatThrownBy(() -> state.addCheck(ALLOW_ALL, check))
                 .isInstanceOf(ApiException.class)
                 .hasMessage(text);
         assertThatThrownBy(() -> add(service("web", "web", check)))
@@ -431,15 +432,15 @@ class LocalStateTest {
         assertThat(servers.status("n1", "al")).isEqualTo("passing");
         assertThat(state.checks().get("al").output()).isEqualTo("No checks found.");
 
-        state.addCheck(Checks.onService(Checks.ttl("alive", TTL), "db"));
-        state.updateTtl("alive", "passing", "");
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("alive", TTL), "db"));
+        state.updateTtl(ALLOW_ALL, "alive", "passing", "");
         assertThat(status("al")).isEqualTo("passing");
-        state.updateTtl("alive", "warning", "slow");
+        state.updateTtl(ALLOW_ALL, "alive", "warning", "slow");
         assertThat(state.checks().get("al").output())
                 .isEqualTo("Aliased check \"alive\" failing: slow");
         assertThat(status("al")).isEqualTo("warning");
 
-        state.removeService("db");
+        state.removeService(ALLOW_ALL, "db");
         assertThat(state.checks().get("al").output())
                 .isEqualTo("Service db could not be found on node ");
     }
@@ -448,9 +449,9 @@ class LocalStateTest {
     void terminatesEvaluationOfCyclicAliases() {
         add(service("a", "a"));
         add(service("b", "b"));
-        state.addCheck(Checks.onService(Checks.alias("ab", "", "b"), "a"));
-        state.addCheck(Checks.onService(Checks.alias("ba", "", "a"), "b"));
-        state.addCheck(Checks.onService(Checks.ttl("t", TTL), "a"));
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.alias("ab", "", "b"), "a"));
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.alias("ba", "", "a"), "b"));
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("t", TTL), "a"));
 
         assertThat(status("ba")).isEqualTo("critical");
     }
@@ -477,10 +478,10 @@ class LocalStateTest {
     @Test
     void restoresApiRegistrationsAndStateAfterRestart() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
-        state.addCheck(Checks.ttl("node", TTL));
-        maintenance.setForService("web", true, "why");
-        state.updateTtl("a", "passing", "fine");
-        state.updateTtl("node", "warning", "hm");
+        state.addCheck(ALLOW_ALL, Checks.ttl("node", TTL));
+        state.setMaintenance(ALLOW_ALL, "web", true, "why");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "node", "warning", "hm");
         var services = state.services();
         var checks = state.checks();
 
@@ -510,8 +511,8 @@ class LocalStateTest {
     void maintenanceOfFileServiceSurvivesRestartAndReload() throws Exception {
         Definitions files = files(service("web", "web"));
         open(files);
-        maintenance.setForNode(true, "kernel");
-        maintenance.setForService("web", true, "disk");
+        state.setMaintenance(ALLOW_ALL, "", true, "kernel");
+        state.setMaintenance(ALLOW_ALL, "web", true, "disk");
         open(files);
         state.reload(files);
         assertThat(state.checks().values())
@@ -523,7 +524,7 @@ class LocalStateTest {
     void restartDoesNotWriteToCatalog() throws Exception {
         awaitNodeRegistration();
         add(service("web", "web", Checks.ttl("a", TTL)));
-        state.updateTtl("a", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "a").equals("passing"));
         long before = servers.callCount();
 
@@ -535,8 +536,8 @@ class LocalStateTest {
 
     @Test
     void marksCheckCriticalWhenTtlExpiredDuringDowntime() throws Exception {
-        state.addCheck(Checks.ttl("a", TTL));
-        state.updateTtl("a", "passing", "fine");
+        state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
+        state.updateTtl(ALLOW_ALL, "a", "passing", "fine");
         local.close();
         local = null;
         timers.close();
@@ -552,7 +553,7 @@ class LocalStateTest {
     void ttlChecksStartCriticalAfterADatabaseRepair() throws Exception {
         Definitions files = files(Checks.ttl("from-file", TTL, "passing"));
         open(files);
-        state.addCheck(Checks.ttl("from-api", TTL, "passing"));
+        state.addCheck(ALLOW_ALL, Checks.ttl("from-api", TTL, "passing"));
         local.store.markResultsLost();
 
         for (int restart = 0; restart < 2; restart++) {
@@ -563,7 +564,7 @@ class LocalStateTest {
                     .allMatch(check -> check.output().contains("database was repaired"));
         }
 
-        state.updateTtl("from-api", "passing", "");
+        state.updateTtl(ALLOW_ALL, "from-api", "passing", "");
         open(files);
         assertThat(status("from-api")).isEqualTo("passing");
     }
@@ -571,11 +572,11 @@ class LocalStateTest {
     @Test
     void restoresAFailureThatReachedTheCatalogButNotTheDisk() throws Exception {
         add(service("web", "web", ttl("beat")));
-        state.addCheck(Checks.alias("alias", "", "web"));
-        state.updateTtl("beat", "passing", "");
+        state.addCheck(ALLOW_ALL, Checks.alias("alias", "", "web"));
+        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
         LocalStore.Result passing = local.store.load().results().get("beat");
         timers.advance(Duration.ofSeconds(1));
-        state.updateTtl("beat", "critical", "out of memory");
+        state.updateTtl(ALLOW_ALL, "beat", "critical", "out of memory");
         LocalStore.Changes lostWrite = local.store.changes();
         lostWrite.putResult("beat", passing);
         lostWrite.submit();
@@ -590,10 +591,10 @@ class LocalStateTest {
     @Test
     void keepsAStoredRecoveryThatIsNewerThanTheFailureInTheCatalog() throws Exception {
         add(service("web", "web", ttl("beat")));
-        state.updateTtl("beat", "warning", "");
+        state.updateTtl(ALLOW_ALL, "beat", "warning", "");
         servers.down();
         timers.advance(Duration.ofSeconds(1));
-        state.updateTtl("beat", "passing", "");
+        state.updateTtl(ALLOW_ALL, "beat", "passing", "");
 
         open(NO_DEFINITIONS);
         servers.up();
@@ -605,8 +606,8 @@ class LocalStateTest {
     void doesNotRestoreRemovedEntriesAfterRestart() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL)));
         add(service("db", "db", Checks.ttl("b", TTL)));
-        state.removeService("web");
-        state.removeCheck("b");
+        state.removeService(ALLOW_ALL, "web");
+        state.removeCheck(ALLOW_ALL, "b");
 
         open(NO_DEFINITIONS);
 
@@ -631,7 +632,7 @@ class LocalStateTest {
     void restoresStateOfFileCheckAfterRestart() throws Exception {
         Definitions files = files(service("web", "web", Checks.ttl("", TTL)));
         open(files);
-        state.updateTtl("service:web", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "service:web", "passing", "fine");
 
         open(files);
         assertThat(status("service:web")).isEqualTo("passing");
@@ -648,7 +649,7 @@ class LocalStateTest {
                 files(service("web", "web", script, Checks.ttl("t", TTL)), service("old", "old")));
         timers.advance(Duration.ofSeconds(1));
         await().atMost(20, SECONDS).until(() -> status("s").equals("passing"));
-        state.updateTtl("t", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
         await().atMost(20, SECONDS)
                 .until(() ->
                         servers.status("n1", "t").equals("passing")
@@ -674,7 +675,7 @@ class LocalStateTest {
     @Test
     void reloadKeepsCheckStateWhenServiceChanges() {
         state.reload(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("gone", TTL))));
-        state.updateTtl("t", "passing", "fine");
+        state.updateTtl(ALLOW_ALL, "t", "passing", "fine");
 
         state.reload(
                 files(
@@ -732,7 +733,7 @@ class LocalStateTest {
     @Test
     void reloadAddsAndRemovesStandaloneChecks() {
         state.reload(files(Checks.ttl("one", TTL), Checks.ttl("two", TTL)));
-        state.updateTtl("one", "passing", "");
+        state.updateTtl(ALLOW_ALL, "one", "passing", "");
         state.reload(files(Checks.ttl("one", TTL), Checks.ttl("three", TTL)));
 
         assertThat(state.checks()).containsOnlyKeys("one", "three");
@@ -779,7 +780,8 @@ class LocalStateTest {
                                 timers,
                                 new SplittableRandom(1))) {
             Thread registering =
-                    Thread.ofVirtual().start(() -> early.addService(service("new", "new"), false));
+                    Thread.ofVirtual()
+                            .start(() -> early.addService(ALLOW_ALL, service("new", "new"), false));
             await().atMost(20, SECONDS).until(() -> registering.getState() == Thread.State.WAITING);
             early.load(NO_DEFINITIONS);
             registering.join();

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
+import static registry.rpc.acl.Authorizer.ALLOW_ALL;
 
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -124,12 +125,12 @@ class RealServerTest {
                                         .put("Interval", "1h")
                                         .put("Timeout", "15.5s")
                                         .put("Notes", "some"));
-        state.addService(service.with("", List.of(check), service.weights()), false);
+        state.addService(ALLOW_ALL, service.with("", List.of(check), service.weights()), false);
         await().atMost(20, SECONDS)
                 .until(() ->
                         new String(query(HealthEndpoint.NODE).body(), UTF_8)
                                 .contains("connection refused"));
-        state.addService(service("last", "last"), false);
+        state.addService(ALLOW_ALL, service("last", "last"), false);
         int before = calls.get();
 
         // Deregistering a check directly in the catalog triggers a full sync. The sync must restore

@@ -7,17 +7,17 @@ import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
-import registry.agent.local.MaintenanceMode;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.compat.RequestBodyDecoder;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 
 /** The {@code /v1/agent/check} and node maintenance endpoints, compatible with Consul 1.9.8. */
-record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
+record AgentCheckRoutes(LocalState local) {
     private static final Set<String> STATUSES =
             Set.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
 
@@ -44,8 +44,11 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                 "PUT",
                 path,
                 request -> {
-                    permissions.requireCheckWrite(request, request.rest());
-                    local.updateTtl(request.rest(), status, request.query().first("note"));
+                    local.updateTtl(
+                            request.authorizer(),
+                            request.rest(),
+                            status,
+                            request.query().first("note"));
                     return OK;
                 },
                 RouteFlag.FREQUENT);
@@ -58,7 +61,12 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                 AgentServiceRoutes.filtered(
                         request,
                         local.checks(),
-                        check -> permissions.canRead(caller, check),
+                        check ->
+                                caller.allows(
+                                        check.serviceId().isEmpty()
+                                                ? Permission.read(Resource.NODE, check.node())
+                                                : Permission.read(
+                                                        Resource.SERVICE, check.serviceName())),
                         HealthCheck.class));
     }
 
@@ -69,9 +77,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                 .ifPresent(error -> {
                     throw ApiException.badRequest(error);
                 });
-        permissions.requireCheckOwnerWrite(request, check.serviceId());
-        permissions.requireCheckWrite(request, check.id().isEmpty() ? check.name() : check.id());
-        local.addCheck(check.withAliasToken(request.sentToken()));
+        local.addCheck(request.authorizer(), check.withAliasToken(request.sentToken()));
         return ApiResponse.empty(200);
     }
 
@@ -87,23 +93,15 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
         if (request.rest().isEmpty()) {
             throw ApiException.rejected("CheckID missing");
         }
-        permissions.requireCheckWrite(request, request.rest());
-        if (!local.removeCheck(request.rest())) {
+        if (!local.removeCheck(request.authorizer(), request.rest())) {
             throw unknownCheck(request.rest());
         }
         return ApiResponse.empty(200);
     }
 
     private ApiResponse run(ApiRequest request) {
-        permissions.requireCheckWrite(request, request.rest());
-        if (!local.hasCheck(request.rest())) {
+        if (!local.runCheck(request.authorizer(), request.rest())) {
             throw unknownCheck(request.rest());
-        }
-        if (!local.runCheck(request.rest())) {
-            throw ApiException.badRequest(
-                    "Check \""
-                            + request.rest()
-                            + "\" cannot be run on demand because it has no interval");
         }
         return OK;
     }
@@ -116,8 +114,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
         if (!STATUSES.contains(result.status())) {
             throw ApiException.badRequest("Invalid check status: '" + result.status() + "'");
         }
-        permissions.requireCheckWrite(request, request.rest());
-        local.updateTtl(request.rest(), result.status(), result.output());
+        local.updateTtl(request.authorizer(), request.rest(), result.status(), result.output());
         return ApiResponse.empty(200);
     }
 
@@ -129,7 +126,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
 
     private ApiResponse maintenance(ApiRequest request) {
         boolean enable = AgentRoutes.parseEnable(request);
-        new MaintenanceMode(local).setForNode(enable, request.query().first("reason"));
+        local.setMaintenance(request.authorizer(), "", enable, request.query().first("reason"));
         return ApiResponse.empty(200);
     }
 }

@@ -22,12 +22,10 @@ import registry.agent.http.route.ReadOptions;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
-import registry.agent.local.MaintenanceMode;
 import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.HealthCheckDefinition;
-import registry.api.NodeService;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.compat.WatchJsonDefaults;
 import registry.api.json.Json;
@@ -42,7 +40,7 @@ import registry.rpc.filter.Filter;
  * The {@code /v1/agent/service} and {@code /v1/agent/health} endpoints, compatible with Consul
  * 1.9.8.
  */
-record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions permissions) {
+record AgentServiceRoutes(AgentConfig config, LocalState local) {
     private static final Duration DEFAULT_WAIT_TIME = Duration.ofMinutes(10);
     private static final String MAINTENANCE = "maintenance";
 
@@ -115,8 +113,13 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         if (found.isEmpty()) {
             return ApiResponse.text(404, "unknown service ID: " + id);
         }
-        permissions.requireServiceRead(request, found.get().service(), id);
-        return ApiResponse.json(request, found.get()).with("X-Consul-Contenthash", hashOf(id));
+        requireServiceRead(request, found.get().service(), id);
+        return ApiResponse.json(request, found.get())
+                .with("X-Consul-Contenthash", String.valueOf(found.get().contentHash()));
+    }
+
+    private static void requireServiceRead(ApiRequest request, String name, String requestedAs) {
+        request.authorizer().require(Permission.read(Resource.SERVICE, name), requestedAs);
     }
 
     private String hashOf(String id) {
@@ -140,16 +143,12 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                 .ifPresent(error -> {
                     throw ApiException.rejected(error);
                 });
-        request.authorizer().require(Permission.write(Resource.SERVICE, service.name()));
-        for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
-            request.authorizer().require(Permission.write(Resource.SERVICE, destination));
-        }
-        permissions.requireServiceWrite(
-                request, service.id().isEmpty() ? service.name() : service.id());
         boolean replace = request.query().has("replace-existing-checks");
         String replaceValue = request.query().first("replace-existing-checks");
         local.addService(
-                service, replace && (replaceValue.isEmpty() || replaceValue.equals("true")));
+                request.authorizer(),
+                service,
+                replace && (replaceValue.isEmpty() || replaceValue.equals("true")));
         return ApiResponse.empty(200);
     }
 
@@ -172,8 +171,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         if (request.rest().isEmpty()) {
             throw ApiException.rejected("ServiceID missing");
         }
-        permissions.requireServiceWrite(request, request.rest());
-        if (!local.removeService(request.rest())) {
+        if (!local.removeService(request.authorizer(), request.rest())) {
             throw ApiException.notFound(
                     "Unknown service ID \"%s\". Ensure that the service ID is passed, not the service name."
                             .formatted(request.rest()));
@@ -184,9 +182,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     private ApiResponse maintenance(ApiRequest request) {
         request.name("service ID");
         boolean enable = AgentRoutes.parseEnable(request);
-        permissions.requireServiceWrite(request, request.rest());
-        new MaintenanceMode(local)
-                .setForService(request.rest(), enable, request.query().first("reason"));
+        local.setMaintenance(
+                request.authorizer(), request.rest(), enable, request.query().first("reason"));
         return ApiResponse.empty(200);
     }
 
@@ -197,7 +194,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         }
         Optional<AgentService> service = local.service(id);
         if (service.isPresent()) {
-            permissions.requireServiceRead(request, service.get().service(), id);
+            requireServiceRead(request, service.get().service(), id);
             ServiceHealth health = health(service.get().withHash(null));
             return healthResponse(request, health.aggregatedStatus(), health);
         }
@@ -211,7 +208,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         if (name.isEmpty()) {
             throw ApiException.rejected("Bad request: Missing service Name");
         }
-        permissions.requireServiceRead(request, name, name);
+        requireServiceRead(request, name, name);
         var found = new ArrayList<ServiceHealth>();
         String worst = HealthCheck.PASSING;
         for (AgentService service : local.services().values()) {
@@ -253,7 +250,13 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     }
 
     private ServiceHealth health(AgentService service) {
-        List<HealthCheck> checks = local.checksOf(service.id());
+        // The ID may have passed to another service since the caller's permission was checked.
+        List<HealthCheck> checks =
+                local.checksOf(service.id()).stream()
+                        .filter(check ->
+                                check.serviceId().isEmpty()
+                                        || check.serviceName().equals(service.service()))
+                        .toList();
         String worst = HealthCheck.PASSING;
         for (HealthCheck check : checks) {
             worst = worse(worst, check.isMaintenance() ? MAINTENANCE : check.status());

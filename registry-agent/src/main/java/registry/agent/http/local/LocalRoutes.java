@@ -19,11 +19,10 @@ public final class LocalRoutes {
             Membership membership,
             AgentControl control,
             Metrics metrics) {
-        var permissions = new LocalPermissions(local, config.node().name());
         new AgentRoutes(config, membership, control).addTo(table);
         new AgentTokenRoutes(serverClient, control.tokens()).addTo(table);
-        new AgentServiceRoutes(config, local, permissions).addTo(table);
-        new AgentCheckRoutes(local, permissions).addTo(table);
+        new AgentServiceRoutes(config, local).addTo(table);
+        new AgentCheckRoutes(local).addTo(table);
         new AgentMetricsRoutes(metrics).addTo(table);
         new KeyringRoutes(membership, config.node().datacenter()).addTo(table);
         new EventRoutes(config, membership, local).addTo(table);
