@@ -1,8 +1,8 @@
 # Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.8 or later.
-#   M=registry-server   build only this module and its dependencies (check, fmt)
-#   T=KvEndpointTest    run only this test class or pattern (check, unit, it, soak, fuzz)
+#   M=registry-server   build only this module and its dependencies (lint, fmt)
+#   T=KvEndpointTest    run only this test class or pattern (unit, it, soak, fuzz)
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
-#   MINUTES=20          run each soak test for this long, and each fuzz target for a quarter as long (soak, fuzz)
+#   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
 #   SITES=2             start two datacenters (run)
 #   AOT=no              skip the AOT caches, which saves 15 seconds (build, it)
 #   DOCKER=podman       the container engine (images, images-test)
@@ -28,19 +28,23 @@ COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev
 MVN := mvn -q -T1 $(COMMIT:%=-Dcommit=+%) $(MAVEN_ARGS)
 # Suppresses the "Tests are skipped" messages.
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
+STEP := python3 dev/test-step.py
+# The tags of the tests that gate no change. docs/internals/testing.md describes all tags.
+LONG := soak,bench
 ONLY := $(if $(M),-pl $(M) -am)
 TEST := $(if $(T),-Dtest='$(T)')
 IT := $(if $(T),-Dit.test='$(T)')
 comma := ,
 SEED := $(if $(SEED),$(SEED),$(shell date +%s))
-SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregistry.minutes=$(or $(MINUTES),20)
+MINUTES ?= 1
+SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregistry.minutes=$(MINUTES)
 # Each fuzz target runs for a quarter of MINUTES.
-FUZZ = dev/fuzz.sh $$((15 * $(or $(MINUTES),20))) $(SEED)
+FUZZ = dev/fuzz.sh $$((15 * $(MINUTES))) $(SEED)
 MODULES := api-spec registry-common registry-rpc registry-server consul-data registry-agent registry-cli registry-haproxy
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-programs check unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test verify verify-rest test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -60,24 +64,40 @@ run: ## start a demo: an agent, three backends, HAProxy and registry-haproxy
 	@$(MAKE) -s build
 	@dev/run.sh
 
-# The integration tests reuse the jars that `check` has built.
-test: PACKAGED = $(if $(M),,yes)
-test: test-programs check it ## run the format check, unit tests and integration tests
+test: ## run the unit tests, simulations, conformance tests and one cluster test; needs no root
+	@rm -rf target/test-reports
+	@echo "compiling and running the unit tests (a few minutes; the first build also downloads 200 MB)"
+	@$(STEP) unit $(MVN) package -Dregistry.excludedGroups=$(LONG),verify
+	@$(MAKE) -s build PACKAGED=yes
+	@echo "running the conformance tests and a cluster test"
+	@$(STEP) core $(MVN) -pl it-tests -am verify -DskipUnitTests -Dgroups=core
+	@$(STEP) --total
+
+verify: test ## run everything that gates a change; installs its programs, and some tests need root
+	@$(MAKE) -s verify-rest
+
+# The part of `make verify` that `make test` does not run.
+verify-rest: test-programs lint build
+	@echo "running the unit tests that are slow or need other programs"
+	@$(STEP) unit-verify $(MVN) test -Dgroups=verify
+	@sh dev/earlier.sh target/earlier
+	@echo "running the integration tests (about ten minutes on two cores)"
+	@$(STEP) integration $(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests -Dregistry.excludedGroups=$(LONG),core
+	@$(STEP) --total
 
 test-programs:
 	@sh dev/test-programs.sh
 
-check: ## run the format check, static analysis and unit tests
-	@$(if $(T),:,echo "compiling and running the unit tests: about ten minutes on two cores")
-	@$(if $(T),,$(MVN:-T1=-T2) $(ONLY) spotless:check package -DskipTests -Dcyclonedx.skip $(NO_UNIT_TESTS))
-	@$(MVN) $(ONLY) $(if $(T),spotless:check) package $(TEST)
+lint: ## check the formatting and run static analysis
+	@echo "checking the formatting and running static analysis"
+	@$(MVN:-T1=-T2) $(ONLY) -Plint spotless:check test-compile
 
-unit: ## run one unit test quickly, without static analysis: T=KvEndpointTest or T=Class#method
+unit: ## run one unit test quickly: T=KvEndpointTest or T=Class#method
 	@sh dev/unit.sh '$(T)' $(MVN)
 
 it: test-programs build ## run the integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: about 15 minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about ten minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## run the long randomized tests

@@ -70,8 +70,9 @@
     <!-- -DskipTests skips all tests. -DskipUnitTests still runs the integration tests. -->
     <skipTests>false</skipTests>
     <skipUnitTests>${skipTests}</skipUnitTests>
-    <!-- The tags of slow tests. `make soak` clears this property and selects one tag. -->
+    <!-- The Makefile changes this property to select the tests of each tier. -->
     <registry.excludedGroups>soak,bench</registry.excludedGroups>
+    <registry.reports>${maven.multiModuleProjectDirectory}/target/maven-reports</registry.reports>
     <!-- A module can override this order to start its slowest test classes first, so that the forks finish together. -->
     <surefire.runOrder>alphabetical</surefire.runOrder>
     <registry.home>${maven.multiModuleProjectDirectory}/target/registry</registry.home>
@@ -351,45 +352,8 @@
           <version>3.16.0</version>
           <configuration>
             <parameters>true</parameters>
-            <showWarnings>true</showWarnings>
             <proc>none</proc>
-            <compilerArgs>
-              <!-- Disable the warnings about third-party class files and module settings, and two that report valid code (try, this-escape). -->
-              <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
-              <arg>-Xdoclint:syntax,reference,html</arg>
-              <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>${error-prone} -Xep:NullAway:ERROR</arg>
-            </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${error-prone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
-          <executions>
-            <execution>
-              <id>default-testCompile</id>
-              <configuration>
-                <compilerArgs combine.self="override">
-                  <!-- NullAway is off because tests pass null and initialize fields in @BeforeEach. -->
-                  <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
-                  <arg>-Werror</arg>
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>${error-prone} -Xep:NullAway:OFF</arg>
-                </compilerArgs>
-              </configuration>
-            </execution>
-          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -403,6 +367,7 @@
             <trimStackTrace>true</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <excludedGroups>${registry.excludedGroups}</excludedGroups>
+            <reportsDirectory>${registry.reports}/${project.artifactId}</reportsDirectory>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
             <systemPropertyVariables>
               <!-- The ArchUnit rules need only the names of third-party classes. -->
@@ -419,7 +384,9 @@
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <trimStackTrace>true</trimStackTrace>
             <excludedGroups>${registry.excludedGroups}</excludedGroups>
+            <reportsDirectory>${registry.reports}/${project.artifactId}</reportsDirectory>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
+            <summaryFile>${registry.reports}/${project.artifactId}/failsafe-summary.xml</summaryFile>
             <systemPropertyVariables>
               <registry.home>${registry.home}</registry.home>
               <registry.javaOptions>${agent.jvm}</registry.javaOptions>
@@ -501,7 +468,61 @@
   </build>
 
   <profiles>
-    <!-- The profile for `make unit`. It compiles without Error Prone into a separate directory, so that `make check` never reuses unchecked classes. -->
+    <!-- The profile for `make lint`. It compiles into a separate directory, so that it never reuses unchecked classes. -->
+    <profile>
+      <id>lint</id>
+      <build>
+        <directory>${project.basedir}/target/lint</directory>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <showWarnings>true</showWarnings>
+                <compilerArgs>
+                  <!-- Disable the warnings about third-party class files and module settings, and two that report valid code (try, this-escape). -->
+                  <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
+                  <arg>-Xdoclint:syntax,reference,html</arg>
+                  <arg>-Werror</arg>
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>${error-prone} -Xep:NullAway:ERROR</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${error-prone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+              <executions>
+                <execution>
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <compilerArgs combine.self="override">
+                      <!-- NullAway is off because tests pass null and initialize fields in @BeforeEach. -->
+                      <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
+                      <arg>-Werror</arg>
+                      <arg>-XDcompilePolicy=simple</arg>
+                      <arg>--should-stop=ifError=FLOW</arg>
+                      <arg>${error-prone} -Xep:NullAway:OFF</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+    <!-- The profile for `make unit`. It compiles only one test class, and therefore has its own directory. -->
     <profile>
       <id>unit</id>
       <properties>
@@ -516,15 +537,10 @@
             <plugin>
               <groupId>org.apache.maven.plugins</groupId>
               <artifactId>maven-compiler-plugin</artifactId>
-              <configuration>
-                <compilerArgs combine.self="override"/>
-                <annotationProcessorPaths combine.self="override"/>
-              </configuration>
               <executions>
                 <execution>
                   <id>default-testCompile</id>
                   <configuration>
-                    <compilerArgs combine.self="override"/>
                     <!-- Compile only the selected test class. javac also compiles the test helpers that the class uses. -->
                     <testIncludes>
                       <testInclude>**/${unit.class}.java</testInclude>

@@ -11,6 +11,7 @@ if [ "$(cat "$to/version" 2>/dev/null)" = "$version" ]; then
     exit 0
 fi
 if ! git cat-file -e "$version^{commit}" 2>/dev/null; then
+    # With CI=true, the skipped tests fail the run.
     echo "skipping the rolling upgrade tests: this clone does not contain commit $version. To fetch it: git fetch --unshallow" >&2
     exit 0
 fi

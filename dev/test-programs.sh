@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes sure that the programs used by the tests are installed. As root on a system with apt, the script installs
+# Makes sure that the programs of `make verify` are installed. As root on a system with apt, the script installs
 # the missing programs. Otherwise it prints the command that installs them and exits with status 1.
 # With the argument "soak", it includes the programs that only `make soak` needs.
 set -eu
@@ -7,6 +7,7 @@ PATH=$PATH:/usr/sbin:/sbin
 
 # Each entry is PROGRAM=DEBIAN_PACKAGE. PROGRAM is a command or the absolute path of a file.
 required='
+    cc=gcc
     chromium=chromium
     curl=curl
     dig=bind9-dnsutils
@@ -20,6 +21,7 @@ required='
     prometheus=prometheus
     python3=python3
     script=bsdutils
+    systemd-analyze=systemd
     zsh=zsh
 '
 # Debian 12 ships promtool in the prometheus package. Later releases package it separately.

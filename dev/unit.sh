@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs one unit test class or method without the format check, Error Prone or packaging.
+# Runs one unit test class or method without compiling the other tests or packaging.
 # Usage: dev/unit.sh CLASS[#METHOD] MAVEN-COMMAND...
 set -eu
 

@@ -21,8 +21,7 @@ import org.jspecify.annotations.Nullable;
  * packaged distribution as a separate process in its own network namespace.
  *
  * <p>If network namespaces are unavailable, each node gets its own loopback address instead. A
- * warning is then printed to standard error, and network faults cannot be injected. When the tests
- * run as root in CI, cluster creation fails instead of falling back.
+ * warning is then printed to standard error, and network faults cannot be injected.
  *
  * <p>This class is not thread-safe, but the nodes' HTTP clients are.
  */
@@ -168,12 +167,6 @@ public final class Cluster implements AutoCloseable {
         try {
             return new Network(size);
         } catch (IOException e) {
-            if (Sandbox.isRequired()) {
-                throw new AssertionError(
-                        "failed to create network namespaces, which are required when running "
-                                + "as root in CI",
-                        e);
-            }
             System.err.println(
                     "using loopback addresses, so network faults cannot be injected: "
                             + e.getMessage());

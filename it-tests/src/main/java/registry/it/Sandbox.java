@@ -49,14 +49,6 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Returns whether this JVM runs as root in CI. In that case, a test that cannot create a
-     * sandbox must fail instead of being skipped.
-     */
-    public static boolean isRequired() {
-        return "true".equals(System.getenv("CI")) && "root".equals(System.getProperty("user.name"));
-    }
-
-    /**
      * Creates a sandbox.
      *
      * @throws IOException if the host does not allow creating the namespaces or mounts

@@ -35,6 +35,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * passes either way, because its differences depend on timing.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("core")
 final class ConformanceIT {
     private static final Path DATA = Path.of("src/test/resources/conformance").toAbsolutePath();
     private static final List<String> GROUPS =

@@ -161,7 +161,7 @@ class LauncherIT {
         boolean canUnshare =
                 start(Map.of(), Stream.concat(unshare.stream(), Stream.of("true")).toList()).code()
                         == 0;
-        assumeTrue(canUnshare || Sandbox.isRequired(), "PID namespaces are not available");
+        assumeTrue(canUnshare, "PID namespaces are not available");
         String registry = HOME.resolve("bin/registry").toString();
         Result result =
                 start(

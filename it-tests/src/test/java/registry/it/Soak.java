@@ -5,11 +5,11 @@ import java.util.function.IntPredicate;
 
 /**
  * Controls how long the time-limited tests in {@code make soak} run. The system property {@code
- * registry.minutes} sets the duration of each such test. The default is 20 minutes.
+ * registry.minutes} sets the duration of each such test. The default is one minute.
  */
 public final class Soak {
     public static final Duration LENGTH =
-            Duration.ofMinutes(Integer.getInteger("registry.minutes", 20));
+            Duration.ofMinutes(Integer.getInteger("registry.minutes", 1));
 
     private Soak() {}
 

@@ -23,17 +23,21 @@ public final class CpuTime {
      * @param taskForSize creates an input of the given size and returns the task that processes it
      */
     public static void assertGrowsWithInput(int n, IntFunction<Runnable> taskForSize) {
-        long baselineNanos = Math.max(FLOOR_NANOS, minCpuNanos(taskForSize.apply(n)));
-        assertThat(minCpuNanos(taskForSize.apply(8 * n)))
+        long baselineNanos = Math.max(FLOOR_NANOS, minCpuNanos(taskForSize.apply(n), FLOOR_NANOS));
+        long limitNanos = 24 * baselineNanos;
+        assertThat(minCpuNanos(taskForSize.apply(8 * n), limitNanos))
                 .as("CPU nanoseconds for input size 8n")
-                .isLessThan(24 * baselineNanos);
+                .isLessThan(limitNanos);
     }
 
-    /** Returns the lowest CPU time of three runs, to exclude JIT warmup. */
-    private static long minCpuNanos(Runnable task) {
+    /**
+     * Returns the lowest CPU time of three runs, to exclude JIT warmup. Stops after the first run
+     * that takes less than {@code targetNanos}.
+     */
+    private static long minCpuNanos(Runnable task, long targetNanos) {
         var threads = ManagementFactory.getThreadMXBean();
         long minNanos = Long.MAX_VALUE;
-        for (int i = 0; i < 3; i++) {
+        for (int i = 0; i < 3 && minNanos >= targetNanos; i++) {
             long startNanos = threads.getCurrentThreadCpuTime();
             task.run();
             minNanos = Math.min(minNanos, threads.getCurrentThreadCpuTime() - startNanos);

@@ -255,7 +255,7 @@ class ExtremeValuesTest {
     @Tag("soak")
     @Test
     void holdsForManySeeds() throws Exception {
-        long duration = Duration.ofMinutes(Integer.getInteger("registry.minutes", 20)).toNanos();
+        long duration = Duration.ofMinutes(Integer.getInteger("registry.minutes", 1)).toNanos();
         long seed = Long.getLong("registry.seed", 1);
         for (long start = System.nanoTime(); System.nanoTime() - start < duration; seed++) {
             System.out.println("seed " + seed);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import registry.common.client.RegistryClient;
@@ -13,6 +14,7 @@ import registry.it.Cluster;
 import registry.it.NodeLogs;
 
 @ExtendWith(NodeLogs.class)
+@Tag("core")
 final class ExampleIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 

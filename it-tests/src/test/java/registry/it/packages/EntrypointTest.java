@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.Launcher;
@@ -23,6 +24,7 @@ import registry.it.Launcher.Result;
  * ID and capabilities to standard error. {@code dev/images-test.sh} tests the entry point in real
  * containers.
  */
+@Tag("verify")
 class EntrypointTest {
     private static final Path SCRIPT =
             Path.of("../packages/container/docker-entrypoint.sh").toAbsolutePath().normalize();

@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.Launcher;
 
 /** Validates the systemd unit files with {@code systemd-analyze}, if it is installed. */
+@Tag("verify")
 class UnitFilesTest {
     @TempDir private Path directory;
 

@@ -38,6 +38,7 @@ import registry.common.tls.ClientTls;
 
 class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    private static SSLContext selfSigned;
     private static final CheckTls.Options VERIFY = new CheckTls.Options(ClientTls.DEFAULT, "");
     private static final CheckTls.Options SKIP_VERIFY =
             new CheckTls.Options(ClientTls.INSECURE, "");
@@ -630,7 +631,15 @@ class HttpCheckTest {
         }
     }
 
-    static SSLContext selfSigned(Path dir) throws Exception {
+    /** Returns a TLS server context. All tests share its key, because keytool is slow. */
+    static synchronized SSLContext selfSigned(Path dir) throws Exception {
+        if (selfSigned == null) {
+            selfSigned = generateSelfSigned(dir);
+        }
+        return selfSigned;
+    }
+
+    private static SSLContext generateSelfSigned(Path dir) throws Exception {
         Path store = dir.resolve("store.p12");
         Process keytool =
                 new ProcessBuilder(

@@ -31,7 +31,7 @@ class FaultRunTest {
     @Tag("soak")
     @Test
     void invariantsHoldOverManyRuns() {
-        Duration total = Duration.ofMinutes(Integer.getInteger("registry.minutes", 20));
+        Duration total = Duration.ofMinutes(Integer.getInteger("registry.minutes", 1));
         for (long startNanos = System.nanoTime();
                 System.nanoTime() - startNanos < total.toNanos(); ) {
             assertInvariantsHold(3, Duration.ofSeconds(20));

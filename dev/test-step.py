@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+"""Runs one Maven step of `make test` or `make verify`, and prints a summary instead of Maven's output.
+
+    dev/test-step.py NAME MAVEN-COMMAND...    runs a step and prints a line for each module
+    dev/test-step.py --total                  prints the total of all steps that have run
+
+The output and the reports of a step are kept in target/test-reports/NAME. With CI=true, a skipped test is a failure.
+"""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+from collections import Counter, namedtuple
+from pathlib import Path
+from xml.etree import ElementTree
+
+REPORTS = Path("target/test-reports")
+# Surefire and Failsafe print this line after the last test of a module.
+END_OF_MODULE = re.compile(r"Tests run: \d+, Failures: \d+, Errors: \d+, Skipped: \d+\s*$")
+MAX_FAILURES = 10
+MAX_CAUSE_LINES = 20
+
+Result = namedtuple("Result", "outcome test cause report")
+
+
+def read_results(directory):
+    for report in sorted(directory.rglob("TEST-*.xml")):
+        for test in ElementTree.parse(report).iter("testcase"):
+            failure = next((child for child in test if child.tag in ("failure", "error")), None)
+            skipped = test.find("skipped")
+            if failure is not None:
+                yield Result("failed", test, failure.text or failure.get("message", ""), report)
+            elif skipped is None:
+                yield Result("passed", test, "", report)
+            elif os.environ.get("CI") == "true":
+                reason = skipped.get("message") or skipped.text or "no reason given"
+                yield Result("failed", test, f"skipped, which is not allowed with CI=true: {reason}", report)
+            else:
+                yield Result("skipped", test, "", report)
+
+
+def counts(results):
+    count = Counter(result.outcome for result in results)
+    return f"{count['passed']} passed, {count['failed']} failed, {count['skipped']} skipped"
+
+
+def repeat_command(result):
+    name = result.test.get("classname").rsplit(".", 1)[-1].split("$")[0]
+    # Parameterized and dynamic tests have a suffix. ArchUnit's rules are fields, which Maven cannot select.
+    method = re.match(r"\w*", result.test.get("name"))[0]
+    if method and name != "ArchitectureTest":
+        name += "#" + method
+    target = "it" if (result.report.parent / "failsafe-summary.xml").exists() else "unit"
+    return f"make {target} T='{name}'"
+
+
+def print_failure(result, maven_log):
+    output = result.report.with_name(result.report.stem[len("TEST-"):] + "-output.txt")
+    print(f"\nFAILED {result.test.get('classname')} {result.test.get('name')}")
+    for line in result.cause.strip().splitlines()[:MAX_CAUSE_LINES]:
+        print("    " + line[:300])
+    print(f"  report: {result.report}")
+    print(f"  log:    {output if output.exists() else maven_log}")
+    print(f"  repeat: {repeat_command(result)}")
+
+
+def run_step(name, command):
+    directory = REPORTS / name
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    maven_log = directory / "maven.log"
+    results = {}
+    started = time.monotonic()
+
+    def print_new_modules():
+        nonlocal started
+        for module in sorted({report.parent for report in directory.glob("*/TEST-*.xml")} - results.keys()):
+            results[module] = list(read_results(module))
+            print(f"  {module.name:<17} {counts(results[module])} in {time.monotonic() - started:.0f} s", flush=True)
+            started = time.monotonic()
+
+    with maven_log.open("w", buffering=1) as log, subprocess.Popen(
+        [*command, f"-Dregistry.reports={directory.resolve()}"],
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace",
+    ) as maven:
+        for line in maven.stdout:
+            log.write(line)
+            if END_OF_MODULE.search(line):
+                print_new_modules()
+    print_new_modules()
+
+    failures = [result for module in results.values() for result in module if result.outcome == "failed"]
+    for failure in failures[:MAX_FAILURES]:
+        print_failure(failure, maven_log)
+    if len(failures) > MAX_FAILURES:
+        print(f"\n{len(failures) - MAX_FAILURES} more failures are in {maven_log}")
+    if failures:
+        print()
+        print_total()
+    elif maven.returncode:
+        errors = [line for line in maven_log.read_text().splitlines() if re.search(r"\[(ERROR|WARNING)]", line)]
+        print("", *errors[:40], f"\nMaven failed. Its complete output is in {maven_log}", sep="\n")
+    return 1 if failures or maven.returncode else 0
+
+
+def print_total():
+    print("total: " + counts(read_results(REPORTS)))
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] == ["--total"]:
+        print_total()
+    elif len(sys.argv) > 2:
+        sys.exit(run_step(sys.argv[1], sys.argv[2:]))
+    else:
+        sys.exit(__doc__)
