@@ -7,6 +7,7 @@ import registry.server.feature.CommandType;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
 import registry.server.feature.MemoryAccounting;
+import registry.server.feature.ServerContext;
 import registry.server.feature.TableSpec;
 import registry.server.state.ResultType;
 
@@ -46,5 +47,17 @@ public final class AuthMethodFeature implements Feature {
     @Override
     public List<EndpointSpec<?>> endpoints() {
         return List.of(new EndpointSpec<>(AuthMethodEndpoint.ROUTES, AuthMethodEndpoint::new));
+    }
+
+    @Override
+    public void start(ServerContext server) {
+        if (server.config().acl().enabled()) {
+            JwtVerifiers.of(server).start();
+        }
+    }
+
+    @Override
+    public void stop(ServerContext server) {
+        JwtVerifiers.of(server).close();
     }
 }

@@ -39,10 +39,11 @@ import registry.common.tls.CipherSuites;
  * A cache of the keys at an auth method's JWKS URL. Thread-safe.
  *
  * <ol>
- *   <li>If no cached key verifies a JWT, the keys are fetched again, so key rotation needs no
- *       operator action.
- *   <li>Keys older than {@link #REFRESH_INTERVAL} are fetched again, so a withdrawn key stops
- *       working. If that fails, they remain usable until they reach {@link #MAX_KEY_AGE}.
+ *   <li>{@link #refresh} fetches the keys in the background every {@link #REFRESH_INTERVAL}, so a
+ *       withdrawn key stops working. If that fails, the keys remain usable until they reach {@link
+ *       #MAX_KEY_AGE}.
+ *   <li>A login fetches the keys itself only if no cached key verifies its JWT, so key rotation
+ *       needs no operator action.
  *   <li>Fetches are limited, because unauthenticated clients can trigger them. Only one runs at a
  *       time, at least {@link #MIN_FETCH_INTERVAL} after the previous one. The duration of a fetch,
  *       the response size and the number of waiting logins are also bounded.
@@ -54,6 +55,7 @@ final class JwksCache {
     static final Duration MAX_KEY_AGE = Duration.ofHours(1);
     static final int MAX_RESPONSE_BYTES = 256 << 10;
 
+    private static final Duration REFRESH_RETRY_DELAY = Duration.ofMinutes(1);
     private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(5);
     private static final int MAX_WAITING_LOGINS = 64;
 
@@ -73,7 +75,14 @@ final class JwksCache {
     JwksCache(AuthMethod method, Clock clock) {
         this.method = method;
         this.clock = clock;
-        lastAttemptNanos = clock.nanos() - MIN_FETCH_INTERVAL.toNanos();
+        lastAttemptNanos = clock.nanos() - REFRESH_RETRY_DELAY.toNanos();
+    }
+
+    /** Fetches the keys if they are missing or old. May block. */
+    void refresh() throws InterruptedException {
+        if (younger(REFRESH_INTERVAL) == null) {
+            fetchUnlessAttemptedWithin(REFRESH_RETRY_DELAY);
+        }
     }
 
     /**
@@ -83,13 +92,6 @@ final class JwksCache {
      * @throws ApiException if no keys are available, or too many logins are waiting for them
      */
     boolean anyMatch(JWSHeader header, Predicate<PublicKey> test) throws InterruptedException {
-        if (younger(REFRESH_INTERVAL) == null && fetchLock.tryLock()) {
-            try {
-                fetchIfDue();
-            } finally {
-                fetchLock.unlock();
-            }
-        }
         Fetched cached = younger(MAX_KEY_AGE);
         if (cached != null && anyMatch(cached, header, test)) {
             return true;
@@ -137,21 +139,24 @@ final class JwksCache {
                     "too many logins are waiting for signing keys, try again later");
         }
         try {
-            fetchLock.lockInterruptibly();
-            try {
-                fetchIfDue();
-            } finally {
-                fetchLock.unlock();
-            }
+            fetchUnlessAttemptedWithin(MIN_FETCH_INTERVAL);
         } finally {
             waitingLogins.release();
         }
     }
 
-    private void fetchIfDue() throws InterruptedException {
-        if (clock.nanos() - lastAttemptNanos < MIN_FETCH_INTERVAL.toNanos()) {
-            return;
+    private void fetchUnlessAttemptedWithin(Duration interval) throws InterruptedException {
+        fetchLock.lockInterruptibly();
+        try {
+            if (clock.nanos() - lastAttemptNanos >= interval.toNanos()) {
+                fetch();
+            }
+        } finally {
+            fetchLock.unlock();
         }
+    }
+
+    private void fetch() throws InterruptedException {
         try {
             fetched = new Fetched(JWKSet.parse(download()).getKeys(), clock.nanos());
         } catch (IOException

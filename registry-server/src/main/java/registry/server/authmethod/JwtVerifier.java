@@ -21,9 +21,9 @@ import registry.common.util.Sha256;
  * Verifies JWTs for one configuration of an auth method. Thread-safe.
  *
  * <p>Only this class and {@link JwksCache} use the JWT library, so the library is not loaded until
- * the first login. Keys come only from the configuration: the headers {@code jwk}, {@code jku},
- * {@code x5c} and {@code x5u} are ignored. The payload is parsed only after its signature has been
- * verified.
+ * an auth method needs it. Keys come only from the configuration: the headers {@code jwk}, {@code
+ * jku}, {@code x5c} and {@code x5u} are ignored. The payload is parsed only after its signature has
+ * been verified.
  */
 final class JwtVerifier {
     /**
@@ -53,6 +53,13 @@ final class JwtVerifier {
 
     JwtConfig config() {
         return config;
+    }
+
+    /** Fetches the keys from the JWKS URL if they are due. May block. */
+    void refreshKeys() throws InterruptedException {
+        if (jwks != null) {
+            jwks.refresh();
+        }
     }
 
     /**

@@ -6,11 +6,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
@@ -24,7 +22,6 @@ import registry.server.acl.AclReplicator;
 import registry.server.acl.AclTables;
 import registry.server.dedup.DedupTable;
 import registry.server.feature.ServerContext;
-import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
@@ -39,12 +36,11 @@ final class LoginHandler {
     record LoginRequest(String authMethod, String bearerToken, SortedMap<String, String> meta) {}
 
     private final ServerContext server;
-
-    /** The verifiers of the auth methods that have been used, by lowercase name. */
-    private final Map<String, JwtVerifier> verifiers = new ConcurrentHashMap<>();
+    private final JwtVerifiers verifiers;
 
     LoginHandler(ServerContext server) {
         this.server = server;
+        this.verifiers = JwtVerifiers.of(server);
     }
 
     ApiResponse login(State state, ServerRequest request) throws InterruptedException {
@@ -64,7 +60,7 @@ final class LoginHandler {
                     "ACL not found: auth method \"" + login.authMethod() + "\" not found");
         }
         AuthMethodEndpoint.requireLocalityAllowed(server, method);
-        JwtVerifier.Verified jwt = verifier(state, method).verify(login.bearerToken().strip());
+        JwtVerifier.Verified jwt = verifiers.get(method).verify(login.bearerToken().strip());
 
         // Read the state again, because fetching keys can take seconds and the binding rules may
         // have changed in the meantime.
@@ -94,17 +90,6 @@ final class LoginHandler {
         }
         var delete = new AclOp.DeleteTokens(List.of(AclTables.key(token)));
         return ApiResponse.json(request, server.requestProposer().propose(delete));
-    }
-
-    private JwtVerifier verifier(State state, AuthMethod method) {
-        verifiers.keySet().removeIf(name -> AuthMethodTables.method(state, name) == null);
-        return Objects.requireNonNull(
-                verifiers.compute(
-                        Keys.fold(method.name()),
-                        (_, cached) ->
-                                cached != null && cached.config().equals(method.config())
-                                        ? cached
-                                        : new JwtVerifier(method, server.clock())));
     }
 
     private AuthMethodOp.Login command(

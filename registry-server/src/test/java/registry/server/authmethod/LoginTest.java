@@ -482,8 +482,23 @@ final class LoginTest {
         assertAccepted(OTHER.sign(claims()));
         publish(OTHER);
         advance(JwksCache.REFRESH_INTERVAL);
-        assertDenied(BAD_SIGNATURE, TRUSTED.sign(claims()));
+        await().untilAsserted(() -> assertDenied(BAD_SIGNATURE, TRUSTED.sign(claims())));
         assertThat(fetches).hasValue(3);
+    }
+
+    @Test
+    void newLeaderLogsInWithKeysThatItFetchedAsFollower() throws IOException {
+        useJwks(TRUSTED);
+        await().until(() -> fetches.get() == 1);
+        assertAccepted(TRUSTED.sign(claims()));
+        test.consensus.depose();
+        publish(OTHER);
+        advance(JwksCache.REFRESH_INTERVAL);
+        await().until(() -> fetches.get() == 2);
+
+        test.consensus.elect();
+        assertAccepted(OTHER.sign(claims()));
+        assertThat(fetches).hasValue(2);
     }
 
     @Test
@@ -498,6 +513,9 @@ final class LoginTest {
                                 "padding",
                                 "x".repeat(JwksCache.MAX_RESPONSE_BYTES)));
         advance(JwksCache.REFRESH_INTERVAL);
+        await().until(() -> fetches.get() == 2);
+        // This login waits for the fetch to end.
+        assertDenied(BAD_SIGNATURE, OTHER.sign(claims()));
         assertAccepted(TRUSTED.sign(claims()));
 
         advance(JwksCache.MAX_KEY_AGE);
@@ -514,9 +532,10 @@ final class LoginTest {
                 "/",
                 exchange -> {
                     try (exchange) {
+                        byte[] body = jwks;
                         fetches.incrementAndGet();
                         exchange.sendResponseHeaders(200, 0);
-                        exchange.getResponseBody().write(jwks);
+                        exchange.getResponseBody().write(body);
                     }
                 });
         jwksServer.start();
